@@ -278,9 +278,13 @@ pub mod engine {
     pub use crate::observer::{DiskUse, NoObserver, Observer, Progress};
     #[doc(hidden)]
     pub use crate::protocol::activity::{Activity, Transfer};
+    #[doc(hidden)]
+    pub use crate::protocol::adapters::{incarnation::Incarnation, usage::AdapterUse};
     pub use crate::protocol::cluster::{InFlightRef, World};
     pub use crate::protocol::disk::Written;
     pub use crate::protocol::mailbox::{Envelope, Mailbox};
+    #[doc(hidden)]
+    pub use crate::protocol::node::delegate;
     pub use crate::protocol::node::{Occurrence, Panicked, panicked_at};
     #[doc(hidden)]
     pub use crate::protocol::pacing::{Flow, Pacing, Shape, StepSummary, ThreadStall};

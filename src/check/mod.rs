@@ -9,7 +9,7 @@
 //! - `state` holds the engines and their results. Only `engines` changes it.
 //! - `report` says what was found, proved and sampled, `gaps` what was not, and `advice` what to
 //!   try next. `summary` is the short form for a pass, and `error` says why there is no report.
-//!   `notes` joins the notes of the engines.
+//!   `notes` joins the notes of the engines, and `known` the violations that they have set aside.
 //! - `fix` turns saved counterexamples into requests, and judges their `confirmed` reports.
 
 mod advice;
@@ -23,6 +23,7 @@ mod error;
 pub(crate) mod fix;
 mod gaps;
 mod jobs;
+pub(crate) mod known;
 mod model;
 mod notes;
 pub(crate) mod report;

@@ -5,6 +5,7 @@
 
 use crate::check::advice::search_within;
 use crate::check::gaps::Gaps;
+use crate::check::known::Occurrences;
 use crate::check::sampling::Sampling;
 use crate::check::search::{Search, is_stop};
 use crate::check::state::CheckState;
@@ -83,6 +84,8 @@ pub(crate) struct Report {
     pub(crate) gaps: Gaps,
     /// See [`Given::effort_to_find`](crate::counterexample::finish::Given::effort_to_find).
     pub(crate) effort_to_find: Option<u64>,
+    /// Where the violations that were set aside have occurred. `finding` ignores them.
+    pub(crate) known: Vec<Occurrences>,
     /// What to print if the result passes.
     pub(crate) summary: Summary,
 }
@@ -158,6 +161,7 @@ impl CheckState {
             sampled,
             gaps,
             effort_to_find,
+            known: self.known_occurrences(),
             summary: self.summary(),
         }
     }

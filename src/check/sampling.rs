@@ -16,7 +16,7 @@ use crate::protocol::Protocol;
 use crate::report::limitations::simulated_pass_notes;
 use crate::scenario::facts::{Note, UndecidedRun};
 use crate::scenario::verdict::Omission;
-use crate::scenario::{InvariantKind, SimulationConfig};
+use crate::scenario::{InvariantKind, SimulationConfig, Violation};
 use crate::simulate::campaign::open::{OpenCampaign, ROUNDS_PER_SEED, RoundSource};
 use crate::simulate::campaign::{Extras, left_to_search, sampled_properties, simulate};
 use crate::simulate::plan::injectable::not_injected;
@@ -311,6 +311,11 @@ impl Sampling {
 
     fn results(&self) -> impl Iterator<Item = &Simulation> {
         self.series.iter().filter_map(Series::simulated)
+    }
+
+    /// Returns the violation of each run that has ended at a known one.
+    pub(super) fn known(&self) -> impl Iterator<Item = &Violation> {
+        self.results().flat_map(|simulated| &simulated.known).map(|run| &run.violation)
     }
 
     pub(super) fn has_failed(&self) -> bool {

@@ -29,6 +29,7 @@ impl WiderSearch {
     ) -> Option<WiderSearch> {
         let widened = scenario.protocol.runtime().widened();
         let (protocol, bounds) = widened.filter(|(wider, _)| *wider != scenario.protocol)?;
+        let protocol = protocol.setting_aside(scenario.protocol.set_aside());
         let scenario = AnyScenario { protocol, ..scenario.clone() };
         let (mut search, _) = Search::all(&scenario, request, Basis::AllEngines);
         search.run_once(observer, work).ok()?;

@@ -29,6 +29,13 @@ pub(crate) enum Refusal {
     Known,
 }
 
+impl Refusal {
+    /// Returns whether a replay has contradicted the engine.
+    pub(super) fn is_by_replay(&self) -> bool {
+        matches!(self, Refusal::Diverges { .. } | Refusal::Holds(_) | Refusal::Progresses { .. })
+    }
+}
+
 /// Returns the failure as the user's scenario shows it. Its reason may be another one there.
 pub(super) fn confirm(
     mut failure: Candidate,

@@ -7,6 +7,7 @@ use crate::counterexample::{Counterexample, FoundBy};
 use crate::explore::{Exploration, Found};
 use crate::observer::Observer;
 use crate::scenario::failure::{FailureFacts, SimulationSetting};
+use crate::scenario::unreplayable::UnreplayableRun;
 use crate::scenario::verdict::{Evidence, Omission};
 use crate::scenario::{DETERMINISTIC, Violation};
 use crate::shrink::faults::ExtraFaults;
@@ -35,6 +36,10 @@ pub(crate) fn finish_search(
             Ok(one) => finished.push(one),
             Err(refusal) => {
                 let refused = explored.found.remove(finished.len());
+                if refusal.is_by_replay() && searched.is_model() {
+                    let run = UnreplayableRun::new(searched, refused.violation(), &refused.trace);
+                    explored.searched.facts.unreplayable_run.get_or_insert(run);
+                }
                 let remaining = explored.found.first().map(Found::violation);
                 withdraw(&mut explored.evidence, refused.violation(), &refusal, remaining);
                 explored.verdict = explored.evidence.verdict();
@@ -106,7 +111,7 @@ pub(crate) fn finish_simulation(
 ) -> Option<Finished> {
     let mut finished = Vec::new();
     let sequel = simulated.sequel.clone();
-    retain_confirmed(simulated, |failure| {
+    retain_confirmed(given.scenario, simulated, |failure| {
         finished.push(finish_run(failure, plans, sequel.as_deref(), given, effort, observer)?);
         Ok(())
     });
@@ -115,6 +120,7 @@ pub(crate) fn finish_simulation(
 
 /// Calls `finish` with each failed run, and removes those that it refuses.
 pub(crate) fn retain_confirmed(
+    scenario: &AnyScenario,
     simulated: &mut Simulation,
     mut finish: impl FnMut(&Failure) -> Result<(), Refusal>,
 ) {
@@ -127,6 +133,10 @@ pub(crate) fn retain_confirmed(
     }
 
     for (failure, refusal) in refused {
+        if refusal.is_by_replay() && scenario.is_model() {
+            let run = UnreplayableRun::new(scenario, failure.violation.clone(), &failure.trace);
+            simulated.unreplayable.get_or_insert(run);
+        }
         let remaining = kept.first().map(|failure| failure.violation.clone());
         simulated.failures = simulated.failures.saturating_sub(failure.alike);
         withdraw(&mut simulated.evidence, failure.violation, &refusal, remaining);

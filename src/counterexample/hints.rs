@@ -4,7 +4,8 @@ use super::{Counterexample, FoundBy};
 use crate::protocol::panic_site::recording;
 use crate::protocol::{Act, ClientId, Protocol};
 use crate::scenario::reason_format::is_panic;
-use crate::scenario::{InvariantKind, Scenario};
+use crate::scenario::unreplayable::REMEDY;
+use crate::scenario::{DETERMINISTIC, InvariantKind, Scenario};
 use crate::system::Replay;
 use crate::system::replay::replay_all;
 use crate::util::shape::simplified_debug;
@@ -13,6 +14,12 @@ impl<P: Protocol> Counterexample<P> {
     /// Returns a hint if the scenario, and not the protocol, may be the cause, and the location of a
     /// panic.
     pub(crate) fn hint(&self, scenario: &Scenario<P>) -> Option<String> {
+        if self.invariant == DETERMINISTIC
+            && scenario.is_model()
+            && scenario.protocol.as_transitions().is_none()
+        {
+            return Some(REMEDY.to_string());
+        }
         let hint = self.repeats_inputs(scenario).or_else(|| self.waits_for_timers(scenario));
         match (
             hint.or_else(|| self.discards_messages(scenario)),

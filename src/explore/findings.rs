@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::explore::coverage::Coverage;
+use crate::explore::known::KnownFilter;
 use crate::explore::liveness::LivenessFindings;
 use crate::explore::order::minimize_switches;
 use crate::explore::recovery::{RecoveryResults, check_recovery};
@@ -19,7 +20,7 @@ use crate::scenario::{Bound, Scope, Violation};
 use crate::system::convergence::convergence_marks;
 use crate::system::starts::{check_start_count, initial_step_count};
 use crate::system::untested::{
-    caveats, key_caveat, missed_by_livelock, qualify, returns_to_quiescence, untested,
+    caveats, key_caveats, missed_by_livelock, qualify, returns_to_quiescence, untested,
 };
 use crate::system::untyped::{AnyInvariant, AnyScenario, AnyStep};
 use crate::system::{CheckedBy, Observations, SearchState, Unaccepted, replay};
@@ -159,6 +160,7 @@ pub(super) struct Findings<S> {
     pub(super) untested: Vec<String>,
     /// Whether it has stored many whole states of a transition system.
     pub(super) suggests_compact: bool,
+    known: Option<Box<KnownFilter>>,
 }
 
 impl<S> Findings<S> {
@@ -180,6 +182,7 @@ impl<S> Findings<S> {
             liveness: LivenessFindings::default(),
             untested: Vec::new(),
             suggests_compact: false,
+            known: KnownFilter::of(scenario),
         }
     }
 
@@ -202,6 +205,7 @@ impl<S> Findings<S> {
             liveness: self.liveness,
             untested: self.untested,
             suggests_compact: self.suggests_compact,
+            known: self.known,
         }
     }
 
@@ -303,9 +307,15 @@ impl<S> Findings<S> {
         }
     }
 
-    /// Returns whether this is the first violation of its invariant.
+    /// Returns whether this is the first violation of its invariant that is not set aside.
     pub(super) fn is_new(&self, violation: &Violation) -> bool {
-        self.found.iter().all(|(known, _)| known.invariant != violation.invariant)
+        !self.sets_aside(violation)
+            && self.found.iter().all(|(found, _)| found.invariant != violation.invariant)
+    }
+
+    /// Returns whether the search continues past a violation, and records it if so.
+    pub(super) fn sets_aside(&self, violation: &Violation) -> bool {
+        self.known.as_ref().is_some_and(|known| known.takes(violation))
     }
 
     /// Returns the depth of a state.
@@ -481,6 +491,7 @@ fn report<'a, S: Search<'a>>(
     let growth_hint = growth.and_then(|coverage| coverage.growth_hint(true, is_system));
     let mut facts = Facts {
         recovery: recovered.summaries,
+        known: findings.known.iter().flat_map(|known| known.met()).collect(),
         stop: recovered.stop,
         stopped_recovery: recovered.stopped,
         undecided_runs: recovered.undecided,
@@ -628,7 +639,9 @@ fn evidence(
         SearchEnd::Stopped(reason, current) => {
             let depth = pluralize(findings.depth_of(*current), "step");
             evidence.covered = format!("{size}: every schedule of up to {depth}{odds}");
-            evidence.covered.extend(key_caveat(scenario).map(|caveat| format!("; {caveat}")));
+            evidence
+                .covered
+                .extend(key_caveats(scenario).iter().map(|caveat| format!("; {caveat}")));
             evidence.omitted.push(Omission::Stopped(reason.to_string()));
         }
         SearchEnd::Missed(description) => {

@@ -20,6 +20,7 @@ mod distinct;
 mod estimate;
 mod findings;
 mod interrupted;
+mod known;
 mod limits;
 mod liveness;
 mod mapped_steps;
@@ -100,7 +101,7 @@ fn explore_erased(
     }
     scenario.nodes_named(&limits.alike)?;
 
-    let limits = &limits.for_protocol(&scenario.protocol);
+    let limits = &known::restrict(limits.for_protocol(&scenario.protocol), scenario);
     if !reduce && reduction::qualify(scenario, limits).is_ok() {
         observer.could_reduce();
     }

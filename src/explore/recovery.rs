@@ -13,6 +13,7 @@ use crate::observer::{Observer, Progress};
 use crate::protocol::Protocol;
 use crate::protocol::cuts::Cuts;
 use crate::recovery::{Batching, Origin, OriginVisitor, Recovery, RecoveryResult, RecoverySize};
+use crate::scenario::audit::KnownViolation;
 use crate::scenario::facts::{RecoveryBound, StopReason, UndecidedRun};
 use crate::scenario::verdict::Omission;
 use crate::scenario::{Scope, Violation};
@@ -208,7 +209,12 @@ impl<'a, S: Search<'a>> Case<'_, S> {
             let nearest = recovery.nearest_origin().filter(|origin| *origin != start);
             found = nearest.and_then(witness);
         }
-        if let Some(found) = found {
+        if let Some((violation, _)) = &found
+            && let Some(known) =
+                KnownViolation::find(scenario.protocol.set_aside(), scenario, violation)
+        {
+            self.give_up(cuts, format!("its search cannot continue past {}", known.name()));
+        } else if let Some(found) = found {
             self.results.found.push(found);
         } else if let Some(omission) = false_claim(search, recovery) {
             self.results.unknown.push(omission);

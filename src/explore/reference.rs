@@ -270,7 +270,9 @@ impl ReferenceSearch<'_> {
             && !self.states[from].world.is_idle(scenario);
 
         // A state beyond the constraint is checked too, though it is never expanded.
+        let mut is_known = false;
         for violation in next.violations(scenario, Some(step.node)) {
+            is_known |= self.findings.sets_aside(&violation);
             if self.findings.is_new(&violation) {
                 let mut trace = self.trace_to(from);
                 trace.push(step.clone());
@@ -278,7 +280,7 @@ impl ReferenceSearch<'_> {
             }
         }
 
-        if in_constraint {
+        if in_constraint && !is_known {
             self.insert(next, parent, depth);
         }
     }

@@ -11,6 +11,8 @@ use std::sync::Once;
 
 use splitbrain_invariants::interrupt;
 
+use crate::protocol::adapters::incarnation::Restarting;
+use crate::protocol::adapters::usage::Usage;
 use crate::protocol::connections::Outage;
 use crate::protocol::panic_site::{self, message_of};
 use crate::protocol::watchdog::{Call, Cause};
@@ -185,12 +187,14 @@ impl<P: Protocol> Node<P> {
                 node.timers.clear();
             }),
             Occurrence::Restart => self.with_outbox(me, out, |node, out| {
+                let _restarting = Restarting::after(&node.state);
                 let call = Call::begin(protocol, (me, me), Cause::Restart, &());
                 node.state = in_user_code(|| protocol.restart(&node.state, out));
                 call.end(&node.state);
                 node.up = true;
             }),
             Occurrence::Wiped => self.with_outbox(me, out, |node, out| {
+                let _restarting = Restarting::after(&node.state);
                 let call = Call::begin(protocol, (me, me), Cause::Start, &());
                 node.state = in_user_code(|| match protocol.connections() {
                     Some(connections) => connections.wipe(&node.state, out),
@@ -440,6 +444,31 @@ pub(crate) fn print_panics<T>(f: impl FnOnce() -> T) -> T {
         Restore { in_user_code: IN_USER_CODE.get(), prints_panics: PRINTS_PANICS.replace(true) };
     f()
 }
+
+/// Runs a part of a handler with the thread-local variables of another thread. `elsewhere` must call
+/// its argument once. A panic continues here, and is reported as if it had begun here.
+pub fn delegate(work: &mut (dyn FnMut() + Send), elsewhere: &mut Delegate<'_>) {
+    let (is_in_user_code, prints_panics) = (IN_USER_CODE.get(), PRINTS_PANICS.get());
+    let mut sites = panic_site::replace_recorded(None);
+    let (mut usage, mut panicked) = (Usage::default(), None);
+    elsewhere(&mut || {
+        IN_USER_CODE.set(is_in_user_code);
+        PRINTS_PANICS.set(prints_panics);
+        panic_site::replace_recorded(sites.take());
+        let result = usage.observe(|| panic::catch_unwind(AssertUnwindSafe(&mut *work)));
+        panicked = result.err().map(|payload| (payload, PANICKED_AT.take()));
+        sites = panic_site::replace_recorded(None);
+    });
+
+    panic_site::replace_recorded(sites);
+    usage.record();
+    if let Some((payload, location)) = panicked {
+        PANICKED_AT.set(location);
+        panic::resume_unwind(payload);
+    }
+}
+
+type Delegate<'a> = dyn FnMut(&mut (dyn FnMut() + Send)) + 'a;
 
 /// Evaluates an invariant or a goal, and returns a panic as an error.
 pub(crate) fn try_user_code<T>(f: impl FnOnce() -> T) -> Result<T, Panicked> {

@@ -37,6 +37,11 @@ pub(crate) fn recording<T>(work: impl FnOnce() -> T) -> (T, Vec<PanicSite>) {
     (result, RECORDED.take().unwrap_or_default())
 }
 
+/// Moves a recording to or from this thread.
+pub(super) fn replace_recorded(sites: Option<Vec<PanicSite>>) -> Option<Vec<PanicSite>> {
+    RECORDED.try_with(|recorded| recorded.replace(sites)).ok()?
+}
+
 /// Called by the panic hook.
 pub(super) fn record(panic: &PanicHookInfo<'_>) {
     let _ = RECORDED.try_with(|recorded| {

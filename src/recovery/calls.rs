@@ -5,7 +5,7 @@ use std::sync::Arc;
 use crate::protocol::{Chooser, Occurrence, Shared};
 use crate::recovery::interned::{InFlight, InFlightPayload, InternedParts, RecoveryAction};
 use crate::recovery::timing::{TimerChange, TimerSource};
-use crate::system::untyped::{AnyNode, AnyProtocol, AnyStep, Value};
+use crate::system::untyped::{AnyNode, AnyProtocol, AnyState, AnyStep, Value};
 
 /// The result of an action for one combination of the handler's choices.
 #[derive(PartialEq)]
@@ -53,7 +53,17 @@ impl InternedParts<'_> {
         if let Some(cached) = self.cached_outcomes(before, action) {
             return Arc::clone(cached);
         }
-        let outcomes: Arc<[RecoveryOutcome]> = self.call(before, action).into();
+        let outcomes = self.call(before, action);
+        self.cache(before, action, outcomes.into())
+    }
+
+    /// Stores and returns all outcomes of an action.
+    pub(super) fn cache(
+        &mut self,
+        before: u32,
+        action: RecoveryAction,
+        outcomes: Arc<[RecoveryOutcome]>,
+    ) -> Arc<[RecoveryOutcome]> {
         self.check_terms(before, action, &outcomes);
         self.call_indices.insert(before, action.code(), self.calls.len() as u32);
         self.calls.push(((before, action), Arc::clone(&outcomes)));
@@ -87,18 +97,30 @@ impl InternedParts<'_> {
         action: RecoveryAction,
         chooser: Chooser,
     ) -> RecoveryOutcome {
+        let state = self.node_of(before).1.state.clone();
+        self.call_on(state, (before, action), chooser).0
+    }
+
+    /// Calls the handler on a `state` that equals the stored one, and also returns the next state.
+    pub(super) fn call_on(
+        &mut self,
+        state: AnyState,
+        (before, action): (u32, RecoveryAction),
+        chooser: Chooser,
+    ) -> (RecoveryOutcome, AnyState) {
         let (me, node) = self.nodes[before as usize].clone();
-        let mut next = AnyNode::clone(&node);
+        let mut next = AnyNode { state, timers: node.timers.clone(), ..*node };
         self.out.choices.chooser = chooser;
         let panicked = match self.occurrence(&node, action) {
-            Some(occurrence) => {
+            Some(occurrence) => self.usage.observe(|| {
                 next.try_handle(&self.scenario.protocol, me, occurrence, &mut self.out).err()
-            }
+            }),
             None => {
                 self.out.reset(me, None);
                 None
             }
         };
+        let state = next.state.clone();
         let next = self.intern_node(me, &Shared::new(next));
         let set = |timer: &Value| {
             self.out.timers.iter().any(|(set, delay)| set == timer && delay.is_some())
@@ -120,7 +142,7 @@ impl InternedParts<'_> {
         let has_samples = self.out.choices.recorded.iter().any(|choice| choice.of == 0)
             && !self.scenario.runs_programs();
         self.has_samples |= has_samples;
-        RecoveryOutcome {
+        let outcome = RecoveryOutcome {
             has_samples,
             choices: self.out.choices.taken(),
             node: next,
@@ -132,7 +154,8 @@ impl InternedParts<'_> {
                 .then(|| self.intern_response(before, action, next))
                 .flatten(),
             panicked: panicked.map(|panicked| panicked.reason(me)),
-        }
+        };
+        (outcome, state)
     }
 
     /// Returns the id of what an action that leads to the local state `next` does to its node's

@@ -1,6 +1,7 @@
 //! Explains why a run after faults stop never repeats a state.
 
 use crate::protocol::Protocol;
+use crate::protocol::adapters::usage::AdapterUse;
 use crate::recovery::interned::{InFlightPayload, InternedParts, Key};
 use crate::system::growth::{Growth, SECTIONS, keep_growing};
 
@@ -26,6 +27,11 @@ impl InternedParts<'_> {
         let growing = growth.growing(self.scenario);
         let grows = keep_growing(&growing);
         let advice = match self.terms.advice().as_str() {
+            _ if self.usage.has(AdapterUse::History) => {
+                "; a machine is identified by its events, so no loop can be found: implement \
+                 Machine::state_key, or use Invariant::converges"
+                    .to_string()
+            }
             terms if growing.is_empty() => terms.to_string(),
             "" => format!(
                 "; {grows}, so no state repeats: cap what grows in the model, or declare it in \

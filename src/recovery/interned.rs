@@ -7,6 +7,7 @@ use std::sync::Arc;
 use indexmap::{IndexMap, IndexSet};
 use rustc_hash::FxBuildHasher;
 
+use crate::protocol::adapters::usage::Usage;
 use crate::protocol::cuts::{Connectivity, Cuts};
 use crate::protocol::{
     Act, ClientId, Delay, Envelope, InFlightRef, Links, NodeId, Protocol, Shared, Step,
@@ -196,6 +197,8 @@ pub(crate) struct InternedParts<'a> {
     pub(super) has_repeats: bool,
     /// Whether any outcome has samples.
     pub(crate) has_samples: bool,
+    /// The wrappers that the handler calls have used.
+    pub(super) usage: Usage,
     pub(super) out: AnyOutbox,
 }
 
@@ -226,6 +229,7 @@ impl<'a> InternedParts<'a> {
             reports: IndexMap::default(),
             has_repeats: false,
             has_samples: false,
+            usage: Usage::default(),
             ticking: Ticking::new(scenario, rules),
             out: scenario.outbox(),
         }

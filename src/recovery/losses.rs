@@ -1,13 +1,14 @@
 //! Turns the losses that a recovery search has assumed into steps, so that its run replays.
 
+use crate::protocol::adapters::usage::AdapterUse;
 use crate::protocol::{Act, Links, Step};
 use crate::recovery::interned::{InFlightFate, InternedParts};
 use crate::recovery::{FailingRun, Origin, Recovery};
-use crate::system::SearchState;
 use crate::system::untyped::{AnyStep, AnyWorld};
+use crate::system::{SearchState, real_loops};
 
 impl Recovery<'_> {
-    /// Adds the steps that lose messages to a run.
+    /// Adds the steps that lose messages to a run, and confirms it if machines have keys.
     pub(super) fn with_drops(
         &mut self,
         run: FailingRun,
@@ -23,7 +24,23 @@ impl Recovery<'_> {
         let InternedParts { scenario, cuts, .. } = self.graph.parts;
         let run = FailingRun { dropped: drops.len(), cuts, ..run };
         drops.extend(self.losses_to_cuts(world));
-        run.after_dropping(drops).unblocked(scenario, world)
+        let run = run.after_dropping(drops).unblocked(scenario, world);
+
+        let parts = &mut self.graph.parts;
+        if parts.usage.has(AdapterUse::MachineKey) {
+            let loop_start = run.loop_start.unwrap_or(run.steps.len());
+            real_loops::confirm(
+                scenario,
+                world.clone(),
+                &run.steps,
+                loop_start,
+                &mut |me, node| {
+                    let id = parts.intern_node(me, node);
+                    parts.node_of(id).1.state.clone()
+                },
+            );
+        }
+        run
     }
 
     /// Returns the steps that lose the messages in flight on the links that are cut. A set link

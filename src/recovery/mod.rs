@@ -63,6 +63,7 @@ mod ticking;
 mod timing;
 
 use crate::protocol::Links;
+use crate::protocol::adapters::usage::AdapterUse;
 use crate::protocol::cuts::Cuts;
 use crate::recovery::graph::{Graph, RecoveryStatus};
 use crate::recovery::interned::{InFlightFate, InternedParts, Key};
@@ -87,6 +88,9 @@ const FIRST_ANALYSIS: usize = 1 << 15;
 const CUT_OFF_STATES: usize = 2 * FIRST_ANALYSIS;
 /// The state limit of the search for an undecided run to show.
 const UNDECIDED_STATES: usize = 8 * FIRST_ANALYSIS;
+/// The state limit of those two searches if machines are identified by their events. No state then
+/// repeats, and each branch replays a machine.
+const HISTORY_STATES: usize = 1 << 10;
 
 /// Whether every run recovers.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -170,6 +174,12 @@ impl<'a> Recovery<'a> {
         self.graph = self.graph.empty_like();
     }
 
+    /// Returns the state limit of a search that is only useful if states repeat.
+    fn limit_for_loops(&self, usual: usize) -> usize {
+        let usage = self.graph.parts.scenario.protocol.usage();
+        if usage.has(AdapterUse::History) { HISTORY_STATES } else { usual }
+    }
+
     /// Returns the cases to check. The one without messages comes first, because it is much
     /// smaller.
     fn cases(&self) -> &'static [InFlightFate] {
@@ -191,7 +201,8 @@ impl<'a> Recovery<'a> {
                 continue;
             }
 
-            let searched = self.search_from(&[fate], origin, UNDECIDED_STATES);
+            let searched =
+                self.search_from(&[fate], origin, self.limit_for_loops(UNDECIDED_STATES));
             let first = self.graph.parts.initial_key(origin, fate);
             let (run, keys) = match (searched, self.undecided.take()) {
                 (Ok((_, analysis)), Some((lasso, _))) => {
@@ -359,14 +370,16 @@ impl<'a> Recovery<'a> {
         match outcome {
             Sample::Recovers => Ok(None),
             Sample::Fails(_) => self.failing_run_within(origin, max)?.map(Some).ok_or(Undecided),
-            Sample::CutOff(..) => match self.search_from(self.cases(), origin, CUT_OFF_STATES) {
-                Ok((_, Analysis { lasso: Some(_), .. })) => {
-                    self.clear_graph();
-                    self.failing_run(origin).map(Some).ok_or(Undecided)
+            Sample::CutOff(..) => {
+                match self.search_from(self.cases(), origin, self.limit_for_loops(CUT_OFF_STATES)) {
+                    Ok((_, Analysis { lasso: Some(_), .. })) => {
+                        self.clear_graph();
+                        self.failing_run(origin).map(Some).ok_or(Undecided)
+                    }
+                    Ok((_, analysis)) if self.passes(&analysis) && !is_beyond_search => Ok(None),
+                    Ok(_) | Err(_) => Err(Undecided),
                 }
-                Ok((_, analysis)) if self.passes(&analysis) && !is_beyond_search => Ok(None),
-                Ok(_) | Err(_) => Err(Undecided),
-            },
+            }
         }
     }
 

@@ -6,11 +6,13 @@ use rustc_hash::FxBuildHasher;
 use splitbrain_invariants::interrupt;
 
 use crate::protocol::Chooser;
+use crate::protocol::adapters::usage::AdapterUse;
 use crate::recovery::clock::SampledClock;
 use crate::recovery::graph::{Graph, RecoveryStatus};
 use crate::recovery::interned::{InternedParts, Key, NodeAction, WorldStep};
 use crate::recovery::lasso::FailingRun;
 use crate::recovery::timing::{TimerModel, UNTRACKED};
+use crate::system::untyped::AnyState;
 use crate::util::random::{Purpose, below, stream};
 
 /// How many schedules are sampled.
@@ -89,6 +91,7 @@ fn sample_one(graph: &mut Graph<'_>, first: &Key, run: u64, samples: HandlerSamp
     let mut absolute = None;
     let mut clock = SampledClock::new(&graph.parts, first, &mut rng);
     let finds_loops = first[graph.parts.timing_index()] != UNTRACKED;
+    let mut live = vec![None; nodes];
     let mut keys: Vec<Key> = Vec::new();
     // By report: the number of steps before it was last repeated, or would have had no effect.
     let mut reports = Vec::new();
@@ -145,7 +148,8 @@ fn sample_one(graph: &mut Graph<'_>, first: &Key, run: u64, samples: HandlerSamp
                 skipped.swap_remove(&message);
             }
         }
-        let (step, next, is_random) = take(&mut graph.parts, &current, action, samples, &mut rng);
+        let (step, next, is_random) =
+            take(&mut graph.parts, &current, action, samples, &mut live[action.0], &mut rng);
         if step.fires() {
             graph.record_forced(&current);
         }
@@ -189,19 +193,42 @@ fn sample_one(graph: &mut Graph<'_>, first: &Key, run: u64, samples: HandlerSamp
 }
 
 /// Takes an action with a random outcome. Also returns whether its handler has random samples.
+///
+/// `live` is the node's latest state, with its id. It has the machines, which the stored one may not.
 fn take(
     parts: &mut InternedParts<'_>,
     key: &[u32],
     (node, action): NodeAction,
     samples: HandlerSamples,
+    live: &mut Option<(u32, AnyState)>,
     rng: &mut ChaCha8Rng,
 ) -> (WorldStep, Key, bool) {
+    let chooser = |rng: &mut ChaCha8Rng| {
+        Chooser::Random(Box::new(stream(below(rng, u64::MAX), 0, Purpose::Run)))
+    };
+
+    // One call steps a machine in place. Each further one would replay all its events. With a key, the
+    // states of a loop repeat, and need no call.
+    let is_cached = parts.cached_outcomes(key[node], action).is_some();
+    let is_in_place = parts.usage.has(AdapterUse::History)
+        || parts.usage.has(AdapterUse::MachineKey) && !is_cached;
+    if is_in_place {
+        let state = live.take().filter(|(id, _)| *id == key[node]).map(|(_, state)| state);
+        let state = state.unwrap_or_else(|| parts.node(key, node).state.clone());
+        let (outcome, state) = parts.call_on(state, (key[node], action), chooser(rng));
+        *live = Some((outcome.node, state));
+        let (step, next) = parts.take(key, (node, action), &outcome);
+        let has_choices = !outcome.choices.is_empty();
+        if !has_choices && !is_cached {
+            parts.cache(key[node], action, [outcome].into());
+        }
+        return (step, next, has_choices);
+    }
+
     let outcomes = parts.outcomes(key[node], action);
     let outcome = &outcomes[below(rng, outcomes.len() as u64) as usize];
-    let random = (outcome.has_samples && samples == HandlerSamples::Random).then(|| {
-        let stream = stream(below(rng, u64::MAX), 0, Purpose::Run);
-        parts.call_with(key[node], action, Chooser::Random(Box::new(stream)))
-    });
+    let random = (outcome.has_samples && samples == HandlerSamples::Random)
+        .then(|| parts.call_with(key[node], action, chooser(rng)));
     let (step, next) = parts.take(key, (node, action), random.as_ref().unwrap_or(outcome));
     (step, next, random.is_some())
 }

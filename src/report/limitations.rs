@@ -5,12 +5,13 @@ use crate::explain::liveness::render_undecided;
 use crate::explore::{Exploration, Found};
 use crate::protocol::Protocol;
 use crate::scenario::facts::{Facts, Note};
+use crate::scenario::unreplayable::REMEDY;
 use crate::scenario::verdict::Verdict;
-use crate::scenario::{Faults, InputGuard, InvariantKind};
+use crate::scenario::{DETERMINISTIC, Faults, InputGuard, InvariantKind};
 use crate::simulate::plan::injectable::fault_notes;
 use crate::simulate::plan::traits::RunTraits;
 use crate::simulate::run::clock::clamped_clocks;
-use crate::simulate::{Campaign, Plans, RunId, Simulation, TimedFault};
+use crate::simulate::{Campaign, Failure, Plans, RunId, Simulation, TimedFault};
 use crate::system::untested::caveats;
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
 use crate::system::{CheckedBy, SearchState};
@@ -38,6 +39,11 @@ fn explored_notes(scenario: &AnyScenario, explored: &Exploration) -> Vec<String>
         notes.extend(scenario_notes(scenario));
     }
     notes.extend(guard_note(scenario, &explored.verdict));
+    if explored.searched.facts.unreplayable_run.is_some() {
+        let note = "a search can find such a run if it merges values that behave differently, or if \
+                    `start` is not deterministic; Scenario::assert_keys tests both";
+        notes.push(note.to_string());
+    }
 
     // Ignoring delays only adds schedules, so it qualifies a counterexample and not a pass.
     let protocol = &scenario.protocol;
@@ -70,6 +76,7 @@ pub(crate) fn simulated_facts(
         tail: simulated.tail,
         waits_for_slow_runs: scenario.waits_for_slow_runs(),
         omitted: simulated.evidence.omitted.clone(),
+        unreplayable_run: simulated.unreplayable.clone(),
         ..Facts::default()
     };
 
@@ -85,6 +92,12 @@ pub(crate) fn simulated_facts(
         facts.caveats = caveats(scenario, CheckedBy::Simulation);
         notes = scenario_notes(scenario);
         notes.extend(simulated_pass_notes(scenario, campaign, simulated));
+    }
+    // A counterexample has the remedy as its hint.
+    let has_no_steps = |it: &Failure| it.violation.invariant == DETERMINISTIC && !it.replays;
+    let is_unconfirmed = simulated.failure.is_none() && simulated.unreplayable.is_some();
+    if scenario.is_model() && (is_unconfirmed || simulated.failure.iter().any(has_no_steps)) {
+        notes.push(REMEDY.to_string());
     }
     notes.extend(audit_note(scenario, &simulated.verdict));
     notes.extend(stall_note(scenario, simulated));

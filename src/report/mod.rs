@@ -12,6 +12,7 @@ pub use crate::scenario::bounds::Assumption;
 pub use crate::scenario::facts::{
     Facts, InFlightLoss, Note, PropertyStatus, RecoveryBound, Reduction, StopReason, UndecidedRun,
 };
+pub use crate::scenario::unreplayable::UnreplayableRun;
 pub use recheck::Recheck;
 #[doc(hidden)]
 pub use replayed_file::{ProofAdvice, ReplayDetails};
@@ -360,7 +361,7 @@ impl SimulateReport {
         let (mut failures, mut notes) = (Vec::new(), Vec::new());
         let sequel = simulated.sequel.clone();
         // Each is rendered at once, because shrinking the next may use up a time limit.
-        retain_confirmed(simulated, |failure| {
+        retain_confirmed(given.scenario, simulated, |failure| {
             let finished =
                 finish_run(failure, &campaign.plans, sequel.as_deref(), given, effort, observer)?;
             if let Some(found) = &finished

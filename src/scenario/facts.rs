@@ -6,7 +6,9 @@ use std::fmt;
 use serde::Serialize;
 
 use crate::protocol::{ClientId, Span};
+use crate::scenario::Violation;
 use crate::scenario::bounds::Assumption;
+use crate::scenario::unreplayable::UnreplayableRun;
 use crate::scenario::verdict::Omission;
 use crate::util::words::pluralize;
 
@@ -51,6 +53,10 @@ pub struct Facts {
     /// Each set of narrower bounds that `check` chose, and within which a search ended without a
     /// violation. The scenario's own bounds apply too.
     pub proved_bounds: Vec<Vec<Assumption>>,
+    /// A run that has failed, but that no replay repeats.
+    pub unreplayable_run: Option<UnreplayableRun>,
+    /// The first occurrence in a search of each violation that the check has set aside.
+    pub(crate) known: Vec<Violation>,
     /// The omissions of recovery that a limit or the observer has caused, and not an undecided run.
     pub(crate) stopped_recovery: Vec<Omission>,
 }
@@ -343,10 +349,15 @@ pub enum Note {
     /// Recovery and progress were still checked.
     #[non_exhaustive]
     ShortenedRuns { runs: u64 },
-    /// A search may have compared states by a [`StateKey`](crate::StateKey) with this reason.
+    /// A search may have compared values by a key. Holds the reason of a
+    /// [`StateKey`](crate::StateKey), or names the function of an [adapter](crate::adapters).
     StateKey(String),
     /// A large search has used [`StateStorage::WHOLE`](crate::StateStorage::WHOLE).
     WholeStates,
+    /// A search has compared [`Keyed`](crate::adapters::Keyed) values by their `Debug` output.
+    DebugKey,
+    /// In a search, a sealed machine has read a clock that its adapter never advanced.
+    StoppedClock,
 }
 
 /// The most inputs whose values a note shows.
@@ -440,6 +451,13 @@ impl fmt::Display for Note {
             Note::StateKey(reason) => {
                 write!(f, "assuming that states with equal keys are equivalent ({reason})")
             }
+            Note::DebugKey => f.write_str(
+                "assuming that values with equal `Debug` output are equivalent (Keyed; \
+                 Scenario::assert_keys tests that)",
+            ),
+            Note::StoppedClock => f.write_str(
+                "a machine reads its clock, which never advanced in the search (Sealed::advance)",
+            ),
             Note::WholeStates => f.write_str(
                 "to search in less memory, set Transitions::STORAGE to StateStorage::COMPACT",
             ),

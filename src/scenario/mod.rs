@@ -15,7 +15,8 @@
 //! - `cuts`: the links that stay cut after faults stop.
 //! - `failure`: a violation, with the faults and settings that it depends on; `reason_format`: how
 //!   a reason encodes them.
-//! - `verdict`: the result of a check; `facts`: the notes that qualify it.
+//! - `verdict`: the result of a check; `facts`: the notes that qualify it; `unreplayable`: a
+//!   failure that has no counterexample.
 //! - `replica`, `document`: ready-made checks for replicated logs and CRDTs.
 //! - `states`: the builder methods for transition systems; `temporal`: their liveness properties;
 //!   `step_monitor`: the properties of their steps.
@@ -57,6 +58,7 @@ pub(crate) mod states;
 mod step_monitor;
 pub(crate) mod temporal;
 pub(crate) mod text;
+pub(crate) mod unreplayable;
 mod validate;
 pub(crate) mod verdict;
 mod wrapped;

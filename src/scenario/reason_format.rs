@@ -336,6 +336,10 @@ fn reworded(reason: &str) -> String {
         .join(".rs:")
         .replace(SYSTEM_PANIC, &format!("n0{HANDLER_PANIC}"))
         .replace("has seen  now", "has seen nothing now")
+        .replace(
+            "not though 20000 things happened within",
+            "not after 20000 steps, which take less than",
+        )
         .replace(" for ever (", " forever (")
         .replace(" after the storm: ", " after faults stop; expected: ")
 }

@@ -5,6 +5,7 @@
 //! itself, in which the behaviour then stutters. The trace is a counterexample if one of these
 //! loops is fair and violates the property.
 
+use crate::protocol::adapters::usage::AdapterUse;
 use crate::protocol::node::try_user_code;
 use crate::protocol::{FairAction, Panicked, Protocol, StateExpander, StoredStates};
 use crate::scenario::invariant::describe_check_panic;
@@ -12,6 +13,7 @@ use crate::scenario::reason_format::FAIRNESS;
 use crate::scenario::verdict::Omission;
 use crate::scenario::{ClaimKind, Violation};
 use crate::system::labels::{LabelRows, LoopLabels, has_bit};
+use crate::system::real_loops;
 use crate::system::replay::replay_all;
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
@@ -47,6 +49,14 @@ impl LivenessViolation {
             }
             Err(panicked) => (None, describe_check_panic(panicked)),
         };
+        if let Some(prefix) = prefix
+            && scenario.protocol.usage().has(AdapterUse::MachineKey)
+        {
+            let world = replay_all(scenario, &trace[..prefix]).ok()?.world;
+            real_loops::confirm(scenario, world, &trace[prefix..], 0, &mut |_, node| {
+                node.state.clone()
+            });
+        }
         let violation = Violation { invariant: name.to_string(), reason };
         Some(LivenessViolation { violation, prefix })
     }

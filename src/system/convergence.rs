@@ -241,7 +241,7 @@ impl<'a> Continuation<'a> {
             }
         }
         violated(format!(
-            "without further faults, not though {MAX_STEPS} things happened within {within}"
+            "without further faults, not after {MAX_STEPS} steps, which take less than {within}"
         ))
     }
 

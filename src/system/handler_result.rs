@@ -5,7 +5,7 @@ use crate::protocol::{Delay, NodeId, Panicked};
 use crate::scenario::reason_format::NONDETERMINISM;
 use crate::scenario::{DETERMINISTIC, Violation};
 use crate::system::untyped::{AnyNode, AnyOutbox, AnyState, AnyStep, Value};
-use crate::util::changes::changes;
+use crate::util::changes::difference;
 
 /// The new state and the output of one handler call. Its field names appear in saved violation
 /// reasons.
@@ -34,7 +34,7 @@ impl Answer {
 
     /// Describes the fields that differ, each as the first value, an arrow and the second value.
     pub(crate) fn diff(&self, second: &Answer) -> String {
-        changes(self, second).join("; ")
+        difference(self, second)
     }
 }
 

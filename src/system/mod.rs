@@ -8,6 +8,7 @@
 //! - `labels` evaluates the fairness and liveness predicates of a transition system, and `behaviour`
 //!   decides whether a trace is a lasso that violates a liveness property.
 //! - `handler_result` compares the results of two calls of a handler.
+//! - `real_loops` repeats a loop on machines that a search has compared by their keys.
 //! - `growth` names what keeps growing along a run.
 //! - `untested` reports invariants that may hold vacuously, and `requests` the requests that no run
 //!   accepted.
@@ -28,6 +29,7 @@ pub(crate) mod growth;
 pub(crate) mod handler_result;
 pub(crate) mod labels;
 pub(crate) mod monitors;
+pub(crate) mod real_loops;
 pub(crate) mod refinement;
 pub(crate) mod replay;
 pub(crate) mod requests;

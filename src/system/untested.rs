@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::protocol::Protocol;
+use crate::protocol::adapters::usage::AdapterUse;
 use crate::scenario::facts::Note;
 use crate::scenario::verdict::Evidence;
 use crate::scenario::{InvariantKind, MonitorState, RefinementKind, Scenario};
@@ -89,8 +90,8 @@ pub(crate) fn untested<P: Protocol>(
 /// Adds the [`caveats`] to `evidence`. A refinement whose monitor is in `unchanged`
 /// never changed its abstract state, which makes the verdict vacuous. So does a `responds`
 /// invariant that never opened an obligation.
-pub(crate) fn qualify<P: Protocol>(
-    scenario: &Scenario<P>,
+pub(crate) fn qualify(
+    scenario: &AnyScenario,
     by: CheckedBy,
     unchanged: &[usize],
     evidence: &mut Evidence,
@@ -109,16 +110,29 @@ pub(crate) fn qualify<P: Protocol>(
     }
 }
 
-/// Returns what a search assumes if the system has a state key.
-pub(crate) fn key_caveat<P: Protocol>(scenario: &Scenario<P>) -> Option<Note> {
-    scenario.protocol.as_transitions()?.key_reason().map(Note::StateKey)
+/// Returns what a search has assumed about state keys and the wrappers of adapters.
+pub(crate) fn key_caveats(scenario: &AnyScenario) -> Vec<Note> {
+    let usage = scenario.protocol.usage();
+    let keys = [
+        (AdapterUse::CustomKey, "Keyed::by; Scenario::assert_keys tests that"),
+        (AdapterUse::MachineKey, "Machine::state_key; Scenario::assert_keys tests that"),
+    ];
+    let keys =
+        keys.into_iter().filter(|(used, _)| usage.has(*used)).map(|(_, why)| why.to_string());
+    let of_system = scenario.protocol.as_transitions().and_then(|system| system.key_reason());
+
+    let mut caveats = Vec::from_iter(of_system.into_iter().chain(keys).map(Note::StateKey));
+    caveats.extend(usage.has(AdapterUse::DebugKey).then_some(Note::DebugKey));
+    let is_stopped = usage.has(AdapterUse::ClockRead) && !usage.has(AdapterUse::ClockSet);
+    caveats.extend(is_stopped.then_some(Note::StoppedClock));
+    caveats
 }
 
 /// Returns what a verdict must state about state keys, refinements and liveness.
-pub(crate) fn caveats<P: Protocol>(scenario: &Scenario<P>, by: CheckedBy) -> Vec<Note> {
+pub(crate) fn caveats(scenario: &AnyScenario, by: CheckedBy) -> Vec<Note> {
     let mut caveats = Vec::new();
     if by == CheckedBy::Exploration {
-        caveats.extend(key_caveat(scenario));
+        caveats.extend(key_caveats(scenario));
     }
     for invariant in &scenario.invariants {
         let name = invariant.name;

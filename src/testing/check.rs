@@ -4,13 +4,16 @@ use std::any::type_name;
 use std::str::FromStr;
 use std::time::Duration;
 
+use crate::check::known::Occurrences;
 use crate::check::report::{Finding, Report};
 use crate::check::{CheckRequest, check_scenario};
 use crate::counterexample::finish::Given;
 use crate::counterexample::{Counterexample, FoundBy};
 use crate::protocol::{Protocol, Saved};
-use crate::scenario::Scenario;
+use crate::scenario::audit::KnownViolation;
 use crate::scenario::facts::{Facts, Note};
+use crate::scenario::verdict::{Evidence, Verdict};
+use crate::scenario::{DETERMINISTIC, Scenario};
 use crate::system::replay::exceeded_bounds;
 use crate::system::untyped::{AnyAct, AnyScenario};
 use crate::testing::engines::{from_exploration, from_simulation, use_this_machine};
@@ -97,6 +100,7 @@ pub struct CheckOptions {
     /// Where these are `None`, the environment decides.
     seed: Option<u64>,
     budget: Option<f64>,
+    known: Vec<KnownViolation>,
 }
 
 impl CheckOptions {
@@ -175,6 +179,36 @@ impl CheckOptions {
         self
     }
 
+    /// Continues past the violations of `invariant` whose reason contains `text`, so that one bug does
+    /// not hide the next. Each ends its own run, or its path in a search.
+    ///
+    /// If one occurs, the verdict is still *violated*. To assert that nothing else is wrong, call
+    /// [`assert_no_violation_except_known`](Checked::assert_no_violation_except_known) or
+    /// [`assert_holds_except_known`](Checked::assert_holds_except_known).
+    ///
+    /// The search is then not reduced. Unless `invariant` is `no-panic`, it is the slower
+    /// [reference search](crate::explore::reference). The check refuses `deterministic` and temporal
+    /// properties, and a search of recovery that meets a known violation is inconclusive.
+    #[doc(alias("keep_going", "expected failure"))]
+    pub fn known_violation(mut self, invariant: &str, text: &str) -> Self {
+        self.known.push(KnownViolation { invariant: invariant.into(), text: text.into() });
+        self
+    }
+
+    /// Returns a copy of the scenario in which all engines continue past the known violations.
+    fn setting_aside(&self, scenario: &AnyScenario) -> Result<AnyScenario, TestError> {
+        for KnownViolation { invariant, .. } in &self.known {
+            scenario.require_property(invariant).map_err(TestError::UnknownProperty)?;
+            if invariant == DETERMINISTIC || !scenario.temporal_names(Some(invariant)).is_empty() {
+                return Err(TestError::CannotSetAside(invariant.clone()));
+            }
+        }
+        Ok(AnyScenario {
+            protocol: scenario.protocol.setting_aside(&self.known),
+            ..scenario.clone()
+        })
+    }
+
     /// Returns the request for this machine, and the observer that enforces its limits.
     fn prepare(&self, name: &str) -> Result<(CheckRequest, TestObserver), TestError> {
         let mut request = self.request.clone();
@@ -238,12 +272,14 @@ fn run_check(
 ) -> Result<Outcome, TestError> {
     let (request, mut observer) = options.prepare(&scenario.name)?;
     let observer = &mut observer;
-    let report = check_scenario(scenario.clone(), timer_type, request.clone(), observer);
+    let report =
+        check_scenario(options.setting_aside(scenario)?, timer_type, request.clone(), observer);
     let report = report.map_err(|error| TestError::of_check(&scenario.name, error))?;
 
     let lacks_only_proof = report.lacks_only_proof();
     let Report { simulation, effort_to_find, .. } = report;
-    let given = Given { simulation, effort_to_find, ..Given::new(&report.declared) };
+    let given =
+        Given { simulation, effort_to_find, known: &options.known, ..Given::new(&report.declared) };
     let (mut finding, covered) = match report.finding {
         Finding::Explored(mut explored) => {
             let finding = from_exploration(&report.scenario, &mut explored, given, None, observer);
@@ -257,12 +293,15 @@ fn run_check(
         Finding::Unfinished(_) => unreachable!("only a declared search continues"),
     };
     add_notes(&mut finding, options, &request);
+    add_known(&mut finding, &report.known, scenario);
 
     let further = match observer.limits.reached() {
         Some(LimitReached::Time(_)) => "CheckOptions::time allows more time".to_string(),
         _ => options.advice_after_pass(&request),
     };
-    let pass = PassReport { summary: report.summary, bounds: scenario.in_words(), further };
+    let has_known = report.known.iter().any(|known| known.first.is_some());
+    let pass =
+        PassReport { summary: report.summary, bounds: scenario.in_words(), further, has_known };
     let source = Source::Check { lacks_only_proof, pass };
     Ok(Outcome { finding, covered, source })
 }
@@ -278,6 +317,20 @@ fn add_notes(finding: &mut FinishedFinding, options: &CheckOptions, request: &Ch
 
     let shortfall = facts.notes.iter().find(|note| matches!(note, Note::FewRuns { .. }));
     caveats.extend(shortfall.map(Note::to_string));
+}
+
+/// Reports the known violations. They still fail `assert_holds` and `assert_no_violation`.
+fn add_known(finding: &mut FinishedFinding, known: &[Occurrences], scenario: &AnyScenario) {
+    let Details { facts, caveats, .. } = &mut finding.details;
+    caveats.extend(to_strings(known));
+    facts.notes.extend(to_strings(known).into_iter().map(Note::Other));
+    for first in known.iter().filter_map(|known| known.first.clone()) {
+        facts.properties.retain(|(name, _)| *name != first.invariant);
+        if !matches!(finding.verdict, Verdict::Violated { .. }) {
+            let evidence = Evidence { violation: Some(first), ..Evidence::default() };
+            finding.verdict = evidence.verdict().with_node_names(scenario);
+        }
+    }
 }
 
 /// Returns a note if the seed in a counterexample is not the one that repeats its check.

@@ -147,10 +147,17 @@ impl<P: Saved> Checked<P> {
     /// there is a violation. The result of `explore` or `simulate` must hold.
     #[track_caller]
     pub fn assert_no_violation(&self) {
-        if self.verdict.holds() || !self.lacks_only_proof() {
-            return self.assert_holds();
-        }
-        print_uncaptured(&self.pass_text(&self.verdict));
+        self.assert_pass_or_sample(&self.verdict);
+    }
+
+    /// Like [`assert_no_violation`](Checked::assert_no_violation), but accepts the
+    /// [known violations](super::CheckOptions::known_violation).
+    ///
+    /// # Panics
+    /// As `assert_no_violation` for the other runs, or if there are none.
+    #[track_caller]
+    pub fn assert_no_violation_except_known(&self) {
+        self.assert_pass_or_sample(&self.details.verdict_except_known);
     }
 
     /// Like [`assert_holds`](Checked::assert_holds), but accepts the
@@ -228,6 +235,14 @@ impl<P: Saved> Checked<P> {
     }
 
     #[track_caller]
+    fn assert_pass_or_sample(&self, verdict: &Verdict) {
+        if verdict.holds() || !self.lacks_only_proof(verdict) {
+            return self.assert_pass(verdict);
+        }
+        print_uncaptured(&self.pass_text(verdict));
+    }
+
+    #[track_caller]
     fn assert_pass(&self, verdict: &Verdict) {
         if verdict.holds() {
             let name = &self.scenario.name;
@@ -242,7 +257,7 @@ impl<P: Saved> Checked<P> {
             Some((scenario, file)) => save_new_failure(scenario, file),
             None => verdict.to_string(),
         };
-        let hint = if self.counterexample.is_none() && self.lacks_only_proof() {
+        let hint = if self.counterexample.is_none() && self.lacks_only_proof(&self.verdict) {
             "\nnote: only the proof is missing, so `assert_no_violation` accepts this result"
         } else {
             ""
@@ -250,8 +265,9 @@ impl<P: Saved> Checked<P> {
         panic!("{outcome}{}{hint}\nscenario {}", self.notes(), self.details.headline)
     }
 
-    fn lacks_only_proof(&self) -> bool {
-        matches!(self.source, Source::Check { lacks_only_proof: true, .. })
+    fn lacks_only_proof(&self, verdict: &Verdict) -> bool {
+        !matches!(verdict, Verdict::Violated { .. })
+            && matches!(self.source, Source::Check { lacks_only_proof: true, .. })
     }
 
     fn pass_text(&self, verdict: &Verdict) -> String {
@@ -284,7 +300,9 @@ impl<P: Saved> Checked<P> {
         let notes = self.details.facts.notes.iter().map(|note| format!("\nnote: {note}"));
         let coverage =
             self.coverage().map(|coverage| describe_coverage(&self.scenario.erased(), coverage));
-        runs.chain(notes).chain(coverage).collect()
+        let unreplayable =
+            self.details.facts.unreplayable_run.iter().map(|run| format!("\n\n{run}\n"));
+        unreplayable.chain(runs).chain(notes).chain(coverage).collect()
     }
 }
 

@@ -18,7 +18,7 @@ use crate::simulate::campaign::{Extras, simulate};
 use crate::simulate::{Campaign, Plans, RunId, Sampler, Simulation};
 use crate::system::CheckedBy;
 use crate::system::refinement::is_safety_only;
-use crate::system::untested::key_caveat;
+use crate::system::untested::key_caveats;
 use crate::system::untyped::AnyScenario;
 use crate::testing::error::TestError;
 use crate::testing::memory::cores;
@@ -170,7 +170,7 @@ pub(super) fn from_exploration(
 
     let mut caveats = safety_only(scenario, CheckedBy::Exploration);
     caveats.extend(blocked_timers(scenario));
-    caveats.extend(key_caveat(scenario).map(|note| note.to_string()));
+    caveats.extend(key_caveats(scenario).iter().map(|note| note.to_string()));
     if explored.cuts_behaviours() {
         let bounded = |name| format!("`{name}` holds only for the behaviours within the bounds");
         caveats.extend(scenario.temporal_names(only).into_iter().map(bounded));

@@ -16,6 +16,10 @@ pub(super) enum TestError {
     /// A known violation names no property of the scenario. The message lists those that exist.
     #[error("{0}")]
     UnknownProperty(String),
+    #[error(
+        "a search cannot continue past a violation of `{0}`, so it cannot be a known violation"
+    )]
+    CannotSetAside(String),
     #[error("the scenario `{scenario}` was not checked: {source}")]
     NoThread { scenario: String, source: NoThread },
 }

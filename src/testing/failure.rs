@@ -4,8 +4,11 @@ use std::path::Path;
 
 use crate::counterexample::Counterexample;
 use crate::explain::RenderedTrace;
+use crate::scenario::unreplayable::UnreplayableRun;
+use crate::scenario::{DETERMINISTIC, Violation};
 use crate::shrink::Minimality;
 use crate::simulate::RunId;
+use crate::system::replay::replay_all;
 use crate::system::untyped::AnyScenario;
 use crate::testing::files::{
     KeptFolder, keep_command, kept_folder, save, save_timeline, save_views,
@@ -37,6 +40,16 @@ pub(super) fn save_and_describe(
             .map(|path| describe_timeline_files(&path));
         let files = files.unwrap_or_else(|error| format!("not saved: {error}"));
         return format!("{heading}\n{}\n{files}", timeline.summary());
+    }
+
+    // A diagram would end at the first step that differs.
+    if file.invariant == DETERMINISTIC && replay_all(scenario, &file.steps).is_err() {
+        let violation =
+            Violation { invariant: file.invariant.clone(), reason: file.reason.clone() };
+        let steps = UnreplayableRun::new(scenario, violation, &file.steps).last_steps();
+        return format!(
+            "{heading}\n{steps}\n\nnot saved, because these steps are not replayable\n"
+        );
     }
 
     if let Some(run) = &file.run {

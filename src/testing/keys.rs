@@ -1,9 +1,10 @@
 //! Checks that equal values behave the same. A key that omits too much merges distinct states.
 
 use std::cell::RefCell;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use crate::protocol::{Act, Saved, Shared};
+use crate::protocol::adapters::showing_histories;
+use crate::protocol::{Act, NodeId, Saved, Shared};
 use crate::scenario::Scenario;
 use crate::system::replay::sample_step;
 use crate::system::untyped::{AnyNode, AnyOutbox, AnyScenario, AnyStep, Value};
@@ -17,11 +18,11 @@ const MAX_STEPS: usize = 200;
 /// # Testing state keys
 impl<P: Saved> Scenario<P> {
     /// Asserts that equal states and messages behave the same, on `walks` random walks. Use it for
-    /// types with a custom equality, such as [`Keyed::by`](crate::adapters::Keyed::by): whatever a
-    /// key omits must not affect behaviour.
+    /// types with a custom equality, such as [`Keyed`](crate::adapters::Keyed) and a machine with a
+    /// [key](crate::adapters::Machine::state_key): whatever a key omits must not affect behaviour.
     ///
-    /// When a walk reaches a state that equals an earlier one but has different `Debug` output,
-    /// every possible step is tried on both. Returns the number of such pairs.
+    /// When a walk reaches a state that equals an earlier one, every possible step is tried on both.
+    /// Returns the number of such pairs that differ in their `Debug` output or their events.
     ///
     /// # Panics
     /// If a pair behaves differently; the message names the fields that differ. Also if `walks` is
@@ -39,7 +40,7 @@ impl<P: Saved> Scenario<P> {
 /// The first value seen of each class of equal values.
 #[derive(Default)]
 struct Representatives {
-    nodes: BTreeSet<Shared<AnyNode>>,
+    nodes: BTreeMap<NodeId, BTreeSet<Shared<AnyNode>>>,
     messages: BTreeSet<Value>,
 }
 
@@ -59,10 +60,11 @@ impl Representatives {
         let mut compared = 0;
         for _ in 0..MAX_STEPS {
             let twin = self.twin(&state);
-            if format!("{:?}", twin.world) != format!("{:?}", state.world) {
-                compared += 1;
-                compare_behaviour(scenario, &twin, &state, &mut out)?;
-            }
+            let differs =
+                showing_histories(|| format!("{:?}", twin.world) != format!("{:?}", state.world));
+            compared += usize::from(differs);
+            // `Debug` may omit the same fields as the key.
+            compare_behaviour(scenario, &twin, &state, &mut out)?;
             let Some((_, next)) = sample_step(scenario, &state, &mut rng, &mut out) else { break };
             state = next;
         }
@@ -72,8 +74,8 @@ impl Representatives {
     /// Returns an equal state built from the values that were seen first.
     fn twin(&mut self, state: &SearchState) -> SearchState {
         let mut twin = state.clone();
-        for node in &mut twin.world.nodes {
-            *node = representative(&mut self.nodes, node);
+        for (index, node) in twin.world.nodes.iter_mut().enumerate() {
+            *node = representative(self.nodes.entry(NodeId::at(index)).or_default(), node);
         }
         for mailbox in &mut twin.world.mail {
             let messages = RefCell::new(&mut self.messages);
@@ -123,12 +125,15 @@ fn mismatch(
 ) -> String {
     let at = step.node.index();
     let state = |global: &SearchState| global.world.nodes[at].state.clone();
-    let mut fields = changes(&state(one), &state(other));
+    let mut fields = showing_histories(|| changes(&state(one), &state(other)));
     if let Act::Deliver { from, message } = &step.act {
         let sent = |global: &SearchState| {
             global.world.mail[at].get_deliverable(scenario.links, *from, message).cloned()
         };
         fields.extend(changes(&sent(one), &sent(other)));
+    }
+    if fields.is_empty() {
+        fields.push("something that `Debug` omits".to_string());
     }
     format!(
         "{}: two values are equal but behave differently. At `{step}` {how}. They differ in:\n  {}\n\
@@ -144,7 +149,7 @@ mod tests {
 
     use super::*;
     use crate::adapters::Keyed;
-    use crate::{Faults, NodeId, Nothing, Outbox, Protocol, To};
+    use crate::{Faults, Nothing, Outbox, Protocol, To};
 
     /// A type without `Eq`. Its third visitor gets a prize.
     #[derive(Clone, Debug)]

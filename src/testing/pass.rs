@@ -15,13 +15,16 @@ pub(super) struct PassReport {
     pub(super) bounds: Vec<String>,
     /// How to look further if there is no proof.
     pub(super) further: String,
+    /// Whether a known violation has occurred.
+    pub(super) has_known: bool,
 }
 
 impl PassReport {
     pub(super) fn render(&self, name: &str, holds: bool, notes: &[Note]) -> String {
         let Summary { proved, sampled, assumptions, replaced } = &self.summary;
         let result = if holds { "holds" } else { "no violation found, but no complete proof" };
-        let mut text = format!("{name}: {result}\n");
+        let except = if self.has_known { ", apart from known violations" } else { "" };
+        let mut text = format!("{name}{except}: {result}\n");
 
         for (label, lines) in [("proved", proved), ("sampled", sampled)] {
             if lines.is_empty() {

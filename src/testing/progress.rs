@@ -1,7 +1,7 @@
 //! The observer of a check in `cargo test`, which prints its progress.
 
 use std::io::{IsTerminal, Write};
-use std::sync::OnceLock;
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 use splitbrain_invariants::interrupt::Interrupt;
@@ -9,20 +9,22 @@ use splitbrain_invariants::interrupt::Interrupt;
 use crate::observer::{LimitReached, Observer, Progress};
 use crate::testing::memory::{self, cores};
 use crate::testing::profile::profile_advice;
-use crate::testing::watch::LimitWatcher;
+use crate::testing::watch::{LimitWatcher, lock};
 use crate::util::words::pluralize;
 
 /// On a terminal, the status line appears after this time.
 const STATUS_DELAY: Duration = Duration::from_secs(2);
 /// Without a terminal, a progress line is printed at this interval.
 const LINE_INTERVAL: Duration = Duration::from_secs(30);
+/// After this time without a report, the status line is updated anyway.
+const MAX_SILENCE: Duration = Duration::from_secs(5);
 /// The default time limit for shrinking a counterexample.
 const SHRINK_LIMIT: Duration = Duration::from_secs(60);
 
 /// Reports the progress of a check and enforces its limits.
 pub(super) struct TestObserver {
     pub(super) limits: LimitWatcher,
-    status: StatusLine,
+    status: Arc<Mutex<StatusLine>>,
     pub(super) shrink_limit: Duration,
     /// When shrinking must end, once it has started.
     shrink_deadline: Option<Duration>,
@@ -44,14 +46,19 @@ impl TestObserver {
     pub(super) fn with_time_limit(name: &str, time_limit: Duration) -> TestObserver {
         let dumb = std::env::var_os("TERM").is_none_or(|term| term == "dumb");
         let is_terminal = !dumb && std::io::stderr().is_terminal();
+        let status =
+            StatusLine { name: name.to_string(), is_terminal, last_print: None, latest: None };
+        let status = Arc::new(Mutex::new(status));
+
+        let limits =
+            LimitWatcher::new(Some(time_limit), Self::memory_limit(), || false, describe_limit);
+        let shared = Arc::downgrade(&status);
+        limits.on_interrupt_check(move |now| {
+            shared.upgrade().inspect(|status| lock(status).show_silence(now));
+        });
         TestObserver {
-            limits: LimitWatcher::new(
-                Some(time_limit),
-                Self::memory_limit(),
-                || false,
-                describe_limit,
-            ),
-            status: StatusLine { name: name.to_string(), is_terminal, last_print: None },
+            limits,
+            status,
             shrink_limit: SHRINK_LIMIT,
             shrink_deadline: None,
             shrink_timed_out: false,
@@ -69,7 +76,7 @@ impl TestObserver {
     /// Like [`Observer::look`], for work that has finished `done` of `total` items.
     pub(super) fn poll_count(&mut self, done: usize, total: usize, noun: &str) -> Option<String> {
         let text = || format!("{done} of {}", pluralize(total, noun));
-        self.limits.poll(|now, _| self.status.show(now, &text()))
+        self.limits.poll(|now, _| lock(&self.status).show(now, text()))
     }
 }
 
@@ -80,7 +87,7 @@ impl Observer for TestObserver {
 
     fn found(&mut self, violation: &str) {
         self.suggests_reduce = false;
-        self.status.name = format!("{}: {violation}", self.status.name);
+        lock(&self.status).name += &format!(": {violation}");
         self.shrink_deadline = self.limits.elapsed().checked_add(self.shrink_limit);
     }
 
@@ -88,9 +95,9 @@ impl Observer for TestObserver {
         let stop = self.limits.poll(|now, recovery| {
             if now >= LINE_INTERVAL && std::mem::take(&mut self.suggests_reduce) {
                 let advice = "`check()` may be much faster, and says what to bound";
-                let _ = writeln!(std::io::stderr(), "\n{}: {advice}", self.status.name);
+                let _ = writeln!(std::io::stderr(), "\n{}: {advice}", lock(&self.status).name);
             }
-            self.status.show(now, &describe_progress(progress, recovery));
+            lock(&self.status).show(now, describe_progress(progress, recovery));
             self.shrink_timed_out |= self.shrink_deadline.is_some_and(|deadline| now >= deadline);
         });
         stop.or_else(|| self.shrink_timed_out.then(|| "shrinking reached its time limit".into()))
@@ -118,11 +125,28 @@ struct StatusLine {
     name: String,
     is_terminal: bool,
     last_print: Option<Duration>,
+    /// The latest report of an engine, and its time.
+    latest: Option<(String, Duration)>,
 }
 
 impl StatusLine {
+    fn show(&mut self, now: Duration, text: String) {
+        self.print(now, &text);
+        self.latest = Some((text, now));
+    }
+
+    /// Engines report only between batches, and one run with a storm of messages can take minutes.
+    fn show_silence(&mut self, now: Duration) {
+        let text = match &self.latest {
+            Some((text, at)) if now >= *at + MAX_SILENCE => format!("{text}, in a long batch"),
+            None if now >= MAX_SILENCE => "in a long first batch".to_string(),
+            _ => return,
+        };
+        self.print(now, &text);
+    }
+
     /// Prints `text` if an update is due.
-    fn show(&mut self, now: Duration, text: &str) {
+    fn print(&mut self, now: Duration, text: &str) {
         if let Some(advice) = profile_advice(now) {
             let _ = writeln!(std::io::stderr(), "\n{advice}");
         }
@@ -199,6 +223,13 @@ mod tests {
         pin(&describe_progress(&exploring, Some(("led", 5))));
         let shrinking = Progress::Shrinking { tries: 5, steps: 40 };
         pin(&describe_progress(&shrinking, None));
+    }
+
+    #[test]
+    fn an_engine_that_only_polls_its_interrupt_still_shows_progress() {
+        let observer = TestObserver::new("a storm");
+        assert_eq!(observer.limits.check_interrupt_at(LINE_INTERVAL), None);
+        assert_eq!(lock(&observer.status).last_print, Some(LINE_INTERVAL));
     }
 
     #[test]

@@ -2,7 +2,7 @@
 //! library reads a clock.
 
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 use splitbrain_invariants::interrupt::Interrupt;
@@ -46,6 +46,7 @@ struct SharedLimits {
     describe: Box<dyn Fn(LimitReached) -> String + Send + Sync>,
     /// When an interrupt next evaluates the limits, in milliseconds.
     next_check: AtomicU64,
+    on_check: OnceLock<Box<dyn Fn(Duration) + Send + Sync>>,
     /// When an interrupt first saw a limit exceeded. All grace periods start then.
     exceeded_since: Mutex<Option<Duration>>,
     reached: Mutex<Option<LimitReached>>,
@@ -75,6 +76,7 @@ impl LimitWatcher {
             is_cancelled,
             describe: Box::new(describe),
             next_check: AtomicU64::new(0),
+            on_check: OnceLock::new(),
             exceeded_since: Mutex::new(None),
             reached: Mutex::new(None),
             state_memory: AtomicU64::new(memory.unwrap_or(u64::MAX)),
@@ -92,6 +94,16 @@ impl LimitWatcher {
     pub(super) fn limit_states(&self, bytes: Option<usize>) {
         let bytes = bytes.map_or(u64::MAX, |bytes| bytes as u64);
         self.shared.state_memory.fetch_min(bytes, Ordering::Relaxed);
+    }
+
+    /// Calls `show` with the elapsed time whenever an interrupt evaluates the limits, on any thread.
+    pub(super) fn on_interrupt_check(&self, show: impl Fn(Duration) + Send + Sync + 'static) {
+        self.shared.on_check.get_or_init(|| Box::new(show));
+    }
+
+    #[cfg(test)]
+    pub(super) fn check_interrupt_at(&self, now: Duration) -> Option<String> {
+        self.shared.interrupt_reason(now, Duration::ZERO)
     }
 
     /// Returns the time since the start.
@@ -185,6 +197,7 @@ impl SharedLimits {
         if (now.as_millis() as u64) < self.next_check.load(Ordering::Relaxed) {
             return None;
         }
+        self.on_check.get().inspect(|show| show(now));
         let mut since = lock(&self.exceeded_since);
         let Some(limit) = self.exceeded(now, self.interrupt_memory) else {
             // Memory may have been freed.
@@ -201,7 +214,7 @@ impl SharedLimits {
     }
 }
 
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 

@@ -8,7 +8,9 @@ use crate::util::shape::{Shape, folded};
 
 /// The width to which values are shortened in violation reasons, which are saved in files.
 const REASON_WIDTH: usize = 60;
-/// The same in traces, which have room for more.
+/// The width of the text around the first difference between two longer values.
+const EXCERPT_WIDTH: usize = 40;
+/// The width of values in traces, which have room for more.
 pub(crate) const TRACE_WIDTH: usize = 100;
 /// A tuple of up to this many columns is shown whole if a part of it changes.
 const MAX_TUPLE_WIDTH: usize = 30;
@@ -28,6 +30,25 @@ pub(crate) fn split_change(line: &str) -> Option<(&str, &str)> {
 /// Returns the differences between two values, one per line.
 pub(crate) fn changes(one: &impl Debug, other: &impl Debug) -> Vec<String> {
     ParsedDebug::new(one).changes_within(&ParsedDebug::new(other), REASON_WIDTH)
+}
+
+/// Says on one line how two unequal values differ, even if they are too long to show.
+pub(crate) fn difference(one: &impl Debug, other: &impl Debug) -> String {
+    let texts = [format!("{one:?}"), format!("{other:?}")];
+    if texts[0] == texts[1] {
+        return "something that `Debug` omits".to_string();
+    }
+    let [one, other] = [ParsedDebug::new(one), ParsedDebug::new(other)];
+    let lines = one.changes_within(&other, REASON_WIDTH);
+    if lines == one.changes_within(&other, texts[0].len() + texts[1].len()) {
+        return lines.join("; ");
+    }
+
+    let common = texts[0].chars().zip(texts[1].chars()).take_while(|(one, other)| one == other);
+    let start = common.count().saturating_sub(EXCERPT_WIDTH / 4);
+    let [one, other] =
+        texts.map(|text| String::from_iter(text.chars().skip(start).take(EXCERPT_WIDTH)));
+    format!("{}, first at `…{one}…`{ARROW}`…{other}…`", lines.join("; "))
 }
 
 /// Returns the differences between two values of the field `name`. Short values are shown whole.

@@ -197,11 +197,12 @@ pub(crate) fn format_bytes(bytes: u64) -> String {
     }
 }
 
-/// Prints the runs that left a liveness property undecided.
+/// Prints the runs that left a liveness property undecided, or that no replay repeats.
 pub(crate) fn undecided_runs(page: &mut Page, facts: &splitbrain::report::Facts) {
-    for run in &facts.undecided_runs {
+    let unreplayable = facts.unreplayable_run.as_ref().map(ToString::to_string);
+    for run in unreplayable.iter().chain(facts.undecided_runs.iter().map(|run| &run.diagram)) {
         page.gap();
-        page.block(&run.diagram);
+        page.block(run);
         page.gap();
     }
 }

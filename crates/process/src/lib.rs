@@ -47,6 +47,8 @@
 //! # }
 //! ```
 //!
+//! A crate without I/O needs no process: [`sealed`] makes its clock and its random numbers repeat.
+//!
 //! Nodes run only on Linux on x86-64 with glibc. Elsewhere the crate compiles, and every check is
 //! inconclusive. This is a test harness, not a security sandbox.
 //!
@@ -73,6 +75,7 @@
 // The layers, from the bottom. A module uses none of a later layer, and there are no cycles.
 
 // Layer: data that nodes and the test program share.
+mod ambient;
 mod compact;
 mod contents;
 mod describe;
@@ -121,6 +124,7 @@ mod transport;
 mod debugger;
 mod program;
 mod protocol;
+pub mod sealed;
 pub mod workload;
 
 pub use debugger::debug;

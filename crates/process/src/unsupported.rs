@@ -1,7 +1,9 @@
 //! Replaces `sys` on targets where nodes cannot run.
 
 use std::io::{self, PipeReader, PipeWriter};
+use std::marker::PhantomData;
 
+use crate::ambient::Ambient;
 use crate::executable::Executable;
 use crate::executable::streams::Converters;
 use crate::supervision::Task;
@@ -35,6 +37,20 @@ pub(crate) fn spawn(_: Entry) -> io::Result<(PipeWriter, PipeReader, Control)> {
     let error = "splitbrain-process needs Linux on x86-64, dynamically linked with glibc; \
                splitbrain-async runs on every target";
     Err(io::Error::new(io::ErrorKind::Unsupported, error))
+}
+
+pub(crate) struct LentThread<T>(PhantomData<fn() -> T>);
+
+impl<T> LentThread<T> {
+    pub fn spawn() -> io::Result<LentThread<T>> {
+        let error = "it needs Linux on x86-64, dynamically linked with glibc; \
+                     splitbrain::adapters::Replayed runs on every target";
+        Err(io::Error::new(io::ErrorKind::Unsupported, error))
+    }
+
+    pub fn run(&mut self, _: &mut Ambient, _: &mut (dyn FnMut(&mut Option<T>) + Send)) {
+        unreachable!("no sealed machine runs on this target")
+    }
 }
 
 pub(crate) fn callers(_: &Stack) -> Vec<String> {

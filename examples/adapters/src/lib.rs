@@ -9,6 +9,7 @@ pub mod noraft;
 pub mod omnipaxos;
 pub mod raft;
 pub mod raft_io;
+pub mod viewstamped;
 pub mod yrs;
 
 use splitbrain::adapters::{AsReplica, Replica, ReplicaEvent, log_invariants, something_committed};

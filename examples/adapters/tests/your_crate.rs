@@ -1,4 +1,4 @@
-//! The first adapter of docs/adapters.md.
+//! A short adapter for a node that can be cloned; see docs/adapters.md.
 
 use noraft_0_4_0 as noraft;
 

@@ -20,7 +20,7 @@ use crate::shrink::requests::premature_input;
 use crate::simulate::Rerun;
 use crate::system::Replay;
 use crate::system::replay::ReplayDivergence;
-use crate::system::untested::key_caveat;
+use crate::system::untested::key_caveats;
 use crate::system::untyped::{AnyScenario, AnyStep};
 use crate::util::words::pluralize;
 
@@ -367,7 +367,7 @@ impl FileCheck<'_> {
 
         let Some((why, advice)) = progress.unproved else {
             result.status = Some(FixStatus::Fixed { states: progress.states });
-            result.notes.extend(key_caveat(fix.declared).map(|note| note.to_string()));
+            result.notes.extend(key_caveats(fix.declared).iter().map(|note| note.to_string()));
             let clocks = &fix.declared.clocks;
             if !clocks.of.is_empty() {
                 result.notes.push(format!(

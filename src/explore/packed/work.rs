@@ -7,12 +7,15 @@ use crate::explore::packed::level::{BATCH_LEN, Core};
 use crate::explore::packed::values::Values;
 use crate::observer::Observer;
 use crate::protocol::Protocol;
+use crate::protocol::adapters::usage::AdapterUse;
 use crate::system::untyped::AnyScenario;
 
 /// A transition of a reduced search is never asleep, and is followed by its replies.
 const REDUCED_TRANSITION: u64 = 2;
 const SLOT: u64 = 12;
 const HANDLER_CALL: u64 = 40;
+/// A handler is called twice, and each call of a sealed machine starts a thread and replays its events.
+const SEALED_CALL: u64 = 2_000;
 /// Each possible forgery is a timer of the receiver, which every handler call copies and compares.
 const FORGERY: u64 = 8;
 /// An evaluation of the invariants, under one renaming.
@@ -80,6 +83,9 @@ impl Core<'_> {
 }
 
 fn handler_work(scenario: &AnyScenario) -> u64 {
+    if scenario.protocol.usage().has(AdapterUse::Sealed) {
+        return SEALED_CALL;
+    }
     let Some(byzantine) = scenario.protocol.byzantine_nodes() else { return HANDLER_CALL };
     let senders = scenario.node_ids().filter(|node| byzantine.include(*node));
     HANDLER_CALL

@@ -8,6 +8,8 @@ use std::sync::{Arc, OnceLock};
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use crate::protocol::adapters::usage::AdapterUse;
+
 /// Gives `Eq`, `Ord` and `Hash` to a type that lacks them, by comparing a string *key* that covers
 /// all its relevant state. It dereferences to the value.
 ///
@@ -36,8 +38,8 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 /// assert_eq!(one, Keyed::without(new, &["reads"]));
 /// ```
 ///
-/// A key that omits relevant state merges distinct states, so exploration can miss bugs.
-/// [`Scenario::assert_keys`](crate::Scenario::assert_keys) tests for that.
+/// A key that omits relevant state merges distinct states, so exploration can miss bugs. Its
+/// verdict states that assumption, and [`Scenario::assert_keys`](crate::Scenario::assert_keys) tests it.
 ///
 /// # In files
 ///
@@ -52,6 +54,8 @@ pub struct Keyed<T> {
     key_fn: fn(&T) -> String,
     /// The fields that are removed from the key.
     without: &'static [&'static str],
+    /// Orders values with equal keys. One from a file equals them all.
+    tie_break: Option<fn(&T, &T) -> Ordering>,
 }
 
 impl<T: Debug> Keyed<T> {
@@ -63,14 +67,33 @@ impl<T: Debug> Keyed<T> {
     /// Wraps a value whose key is its `Debug` output without the named fields, at any depth. Use it
     /// to omit metrics, caches and other fields that do not affect behaviour.
     pub fn without(value: T, fields: &'static [&'static str]) -> Keyed<T> {
-        Keyed { without: fields, ..Keyed::by(value, |value| format!("{value:?}")) }
+        AdapterUse::DebugKey.record();
+        Keyed { without: fields, ..Keyed::of(Some(value), |value| format!("{value:?}")) }
+    }
+
+    /// Wraps a value whose `Debug` output identifies it within one run, which is enough for a file.
+    /// `tie_break` distinguishes the values of different runs.
+    pub(crate) fn exact(value: T, tie_break: fn(&T, &T) -> Ordering) -> Keyed<T> {
+        Keyed { tie_break: Some(tie_break), ..Keyed::of(Some(value), |value| format!("{value:?}")) }
     }
 }
 
 impl<T> Keyed<T> {
     /// Wraps a value whose key `key_fn` computes. The key may omit whatever does not affect behaviour.
     pub fn by(value: T, key_fn: fn(&T) -> String) -> Keyed<T> {
-        Keyed { value: Some(value), key: OnceLock::new(), key_fn, without: &[] }
+        AdapterUse::CustomKey.record();
+        Keyed::of(Some(value), key_fn)
+    }
+
+    fn of(value: Option<T>, key_fn: fn(&T) -> String) -> Keyed<T> {
+        Keyed { value, key: OnceLock::new(), key_fn, without: &[], tie_break: None }
+    }
+
+    fn break_tie(&self, other: &Self) -> Ordering {
+        match (self.tie_break, &self.value, &other.value) {
+            (Some(compare), Some(one), Some(other)) => compare(one, other),
+            _ => Ordering::Equal,
+        }
     }
 
     /// Returns the key.
@@ -174,7 +197,7 @@ impl<T> DerefMut for Keyed<T> {
 
 impl<T> PartialEq for Keyed<T> {
     fn eq(&self, other: &Self) -> bool {
-        self.shared_key() == other.shared_key()
+        self.shared_key() == other.shared_key() && self.break_tie(other).is_eq()
     }
 }
 
@@ -188,7 +211,7 @@ impl<T> PartialOrd for Keyed<T> {
 
 impl<T> Ord for Keyed<T> {
     fn cmp(&self, other: &Self) -> Ordering {
-        self.key().cmp(other.key())
+        self.key().cmp(other.key()).then_with(|| self.break_tie(other))
     }
 }
 
@@ -217,7 +240,7 @@ impl<T> Serialize for Keyed<T> {
 impl<'de, T> Deserialize<'de> for Keyed<T> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let key = OnceLock::from(Arc::from(String::deserialize(deserializer)?));
-        Ok(Keyed { value: None, key, key_fn: |_| unreachable!("its key is known"), without: &[] })
+        Ok(Keyed { key, ..Keyed::of(None, |_| unreachable!("its key is known")) })
     }
 }
 

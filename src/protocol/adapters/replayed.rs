@@ -1,14 +1,18 @@
 //! Represents a value that cannot be cloned by the list of its events.
 
+use std::cell::Cell;
 use std::cmp::Ordering;
 use std::fmt::{self, Debug};
 use std::hash::{Hash, Hasher};
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use crate::protocol::Data;
+use crate::protocol::adapters::History;
+use crate::protocol::adapters::usage::AdapterUse;
 
 /// A state machine that cannot be cloned, for use in [`Replayed`]. It must be deterministic: the
-/// same events in the same order give the same state.
+/// same events in the same order give the same state. If it reads the clock, uses random numbers or
+/// iterates over a `HashMap`, use `splitbrain_process::sealed` instead.
 ///
 /// ```
 /// use splitbrain::adapters::{Machine, Replayed};
@@ -74,38 +78,59 @@ pub trait Machine: Sized + Send + 'static {
     fn step(&mut self, event: &Self::Event) -> Self::Answer;
     /// Returns the current view.
     fn view(&self) -> Self::View;
+
+    /// Returns a text that covers all the state that affects behaviour, apart from the view.
+    ///
+    /// Machines with equal initial data, views and keys count as the same state. A search then merges
+    /// paths, and can find loops. Its verdict states that assumption, and
+    /// [`Scenario::assert_keys`](crate::Scenario::assert_keys) tests it.
+    fn state_key(&self) -> Option<String> {
+        None
+    }
 }
 
 /// Makes a [`Machine`] cloneable, comparable and hashable, by identifying it with its initial data
 /// and its list of events. A clone is rebuilt by replaying the events.
 ///
-/// Two machines that reach the same state by different paths count as different. That is sound, but
-/// it enlarges the state space, so prefer simulation for such protocols.
+/// Two machines that reach the same state by different paths count as different, unless they have a
+/// [key](Machine::state_key). That is sound, but it enlarges the state space and hides loops.
 pub struct Replayed<M: Machine> {
     start: Arc<M::Start>,
-    events: Vec<Arc<M::Event>>,
+    events: History<M::Event>,
     view: M::View,
-    /// The machine itself. It moves to the next clone, and is rebuilt here when needed.
-    machine: Mutex<Option<M>>,
+    key: Option<Arc<str>>,
+    /// The first clone that handles an event takes the machine. The others rebuild it.
+    machine: Arc<Mutex<Option<M>>>,
+}
+
+/// What distinguishes machines with equal initial data.
+#[derive(PartialEq, Eq, PartialOrd, Ord, Hash)]
+enum Identity<'a, E: Ord> {
+    Events(&'a History<E>),
+    Key(&'a str),
 }
 
 impl<M: Machine> Replayed<M> {
     /// Creates a machine.
     pub fn new(start: M::Start) -> Replayed<M> {
         let machine = M::start(&start);
-        let view = machine.view();
-        let machine = Mutex::new(Some(machine));
-        Replayed { start: Arc::new(start), events: Vec::new(), view, machine }
+        let (view, key) = (machine.view(), key_of(&machine));
+        let machine = Arc::new(Mutex::new(Some(machine)));
+        Replayed { start: Arc::new(start), events: History::default(), view, key, machine }
     }
 
     /// Handles and records an event.
     pub fn step(&mut self, event: M::Event) -> M::Answer {
-        let (answer, view) = self.with_machine(|machine| {
-            let answer = machine.step(&event);
-            (answer, machine.view())
-        });
-        self.view = view;
-        self.events.push(Arc::new(event));
+        let mut machine = self.take_machine();
+        let answer = machine.step(&event);
+        (self.view, self.key) = (machine.view(), key_of(&machine));
+        self.events.push(event);
+
+        let machine = Mutex::new(Some(machine));
+        match Arc::get_mut(&mut self.machine) {
+            Some(own) => *own = machine,
+            None => self.machine = Arc::new(machine),
+        }
         answer
     }
 
@@ -116,45 +141,55 @@ impl<M: Machine> Replayed<M> {
 
     /// Calls `look` on the machine, for example to read what a crash would leave on its disk.
     pub fn look<T>(&self, look: impl FnOnce(&M) -> T) -> T {
-        self.with_machine(|machine| look(machine))
+        let machine = self.take_machine();
+        let result = look(&machine);
+        let _rebuilt_meanwhile = self.slot().replace(machine);
+        result
     }
 
-    fn with_machine<T>(&self, f: impl FnOnce(&mut M) -> T) -> T {
-        f(self.machine().get_or_insert_with(|| {
+    /// A machine that panics is not put back, because it may be inconsistent.
+    fn take_machine(&self) -> M {
+        let live = self.slot().take();
+        live.unwrap_or_else(|| {
             let mut machine = M::start(&self.start);
-            self.events.iter().for_each(|event| drop(machine.step(event)));
-            machine
-        }))
-    }
-
-    fn machine(&self) -> MutexGuard<'_, Option<M>> {
-        self.machine.lock().unwrap_or_else(|poisoned| {
-            // A panic may have left the machine inconsistent, so rebuild it.
-            self.machine.clear_poison();
-            let mut machine = poisoned.into_inner();
-            *machine = None;
+            self.events.events().for_each(|event| drop(machine.step(event)));
             machine
         })
     }
 
-    fn history(&self) -> (&M::Start, &[Arc<M::Event>]) {
-        (&self.start, &self.events)
+    fn slot(&self) -> MutexGuard<'_, Option<M>> {
+        self.machine.lock().expect("no user code runs under the lock")
     }
+
+    /// After equal events, the views differ only if the machine is not deterministic.
+    fn compared(&self) -> (&M::Start, Identity<'_, M::Event>, &M::View) {
+        let identity = self.key.as_deref().map_or(Identity::Events(&self.events), Identity::Key);
+        (&self.start, identity, &self.view)
+    }
+}
+
+fn key_of(machine: &impl Machine) -> Option<Arc<str>> {
+    let key = machine.state_key().map(Arc::from);
+    let used = if key.is_some() { AdapterUse::MachineKey } else { AdapterUse::History };
+    used.record();
+    key
 }
 
 impl<M: Machine> Clone for Replayed<M> {
     fn clone(&self) -> Self {
-        let start = self.start.clone();
-        let events = self.events.clone();
-        let view = self.view.clone();
-        // Usually it is the clone that takes the next step.
-        Replayed { start, events, view, machine: Mutex::new(self.machine().take()) }
+        Replayed {
+            start: Arc::clone(&self.start),
+            events: self.events.clone(),
+            view: self.view.clone(),
+            key: self.key.clone(),
+            machine: Arc::clone(&self.machine),
+        }
     }
 }
 
 impl<M: Machine> PartialEq for Replayed<M> {
     fn eq(&self, other: &Self) -> bool {
-        self.history() == other.history()
+        self.compared() == other.compared()
     }
 }
 
@@ -168,21 +203,38 @@ impl<M: Machine> PartialOrd for Replayed<M> {
 
 impl<M: Machine> Ord for Replayed<M> {
     fn cmp(&self, other: &Self) -> Ordering {
-        self.history().cmp(&other.history())
+        self.compared().cmp(&other.compared())
     }
 }
 
 impl<M: Machine> Hash for Replayed<M> {
     fn hash<H: Hasher>(&self, hasher: &mut H) {
-        self.history().hash(hasher);
+        self.compared().hash(hasher);
     }
 }
 
 /// Formats the view.
 impl<M: Machine> Debug for Replayed<M> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.view.fmt(f)
+        if self.key.is_some() && SHOWS_HISTORIES.get() {
+            let events = Vec::from_iter(self.events.events());
+            f.debug_struct("Replayed").field("view", &self.view).field("events", &events).finish()
+        } else {
+            self.view.fmt(f)
+        }
     }
+}
+
+thread_local! {
+    static SHOWS_HISTORIES: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Runs `format`, in which the `Debug` output of a machine with a key includes its events.
+pub(crate) fn showing_histories<T>(format: impl FnOnce() -> T) -> T {
+    SHOWS_HISTORIES.set(true);
+    let result = format();
+    SHOWS_HISTORIES.set(false);
+    result
 }
 
 #[cfg(test)]

@@ -37,6 +37,7 @@ use crate::observer::{Observer, grace_for};
 use crate::protocol::{Protocol, Span, Step};
 use crate::scenario::audit::KnownViolation;
 use crate::scenario::facts::{Note, ProgramCounts, TailRuns};
+use crate::scenario::unreplayable::UnreplayableRun;
 use crate::scenario::verdict::{Evidence, Omission, Verdict};
 use crate::scenario::{InvariantKind, Scenario, Violation};
 use crate::simulate::campaign::announcement::Announcement;
@@ -205,6 +206,8 @@ pub struct Simulation<P: Protocol = AnyProtocol> {
     pub(crate) undecided: Option<UndecidedSample>,
     /// The runs that ended at a known violation. No other field counts them as failed.
     pub(crate) known: Vec<KnownRun>,
+    /// The first failure that did not replay.
+    pub(crate) unreplayable: Option<UnreplayableRun>,
     /// Where shrinking may look for other failures.
     pub(crate) sequel: Option<Box<Sequel>>,
     /// How often convergence was checked.
@@ -280,6 +283,7 @@ pub(crate) fn simulate(
     }
     let mut runner = Runner::new(scenario, campaign, sampler)?;
     runner.known.splice(..0, known);
+    runner.prepared.ends_storms = campaign.from.is_none();
     runner.prepared.max_steps = scenario.storm.steps.min(max_steps.unwrap_or(u64::MAX));
     let mut totals = CampaignTotals::new(scenario, campaign);
     let mut kinds = FailureKinds::new(scenario, campaign.keeps);
@@ -354,6 +358,7 @@ impl Simulation {
     /// Adds how the runs have fitted the timers, and confirms the failures of programs.
     fn qualify(&mut self, runner: &Runner<'_>, interrupt: &Interrupt) {
         let scenario = runner.prepared.scenario;
+        self.unreplayable = runner.unreplayable.get().cloned();
         self.fitted.is_scaled = runner.fitted.get().is_some_and(|fitted| fitted.is_scaled());
         if self.failure.is_none() {
             self.untested.extend(to_strings(&self.fitted.untested(scenario)));
@@ -662,6 +667,7 @@ impl<P: Protocol> Simulation<P> {
             notes: self.notes,
             undecided: self.undecided,
             known: self.known,
+            unreplayable: self.unreplayable,
             sequel: self.sequel,
             asked_to_settle: self.asked_to_settle,
             unserved: self.unserved,

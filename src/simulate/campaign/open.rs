@@ -12,7 +12,7 @@ use crate::scenario::facts::TailRuns;
 use crate::simulate::campaign::corpus::Entry;
 use crate::simulate::campaign::kinds::FailureKinds;
 use crate::simulate::campaign::recording::record_failure;
-use crate::simulate::campaign::runner::{Round, Runner};
+use crate::simulate::campaign::runner::{KnownRun, Round, Runner};
 use crate::simulate::campaign::sequel::Sequel;
 use crate::simulate::campaign::totals::CampaignTotals;
 use crate::simulate::campaign::{Campaign, Simulation, Until};
@@ -135,6 +135,7 @@ pub(crate) struct OpenCampaign {
     pub(crate) lone_paced: u64,
     pub(crate) lone_tail: TailRuns,
     failure: Option<(Entry, Violation)>,
+    known: Vec<KnownRun>,
     /// The first run that left recovery undecided, and its steps once they are recorded.
     undecided: Option<Entry>,
     undecided_sample: Option<Option<UndecidedSample>>,
@@ -148,6 +149,7 @@ impl OpenCampaign {
             lone_paced: 0,
             lone_tail: TailRuns::default(),
             failure: None,
+            known: Vec::new(),
             undecided: None,
             undecided_sample: None,
         }
@@ -168,6 +170,7 @@ impl OpenCampaign {
         }
 
         self.totals.timers.merge(&timers);
+        self.known.extend(round.known);
         self.undecided = self.undecided.take().or(round.undecided);
         self.failure = round.outcome.violation.map(|violation| (round.entry, violation));
     }
@@ -200,6 +203,7 @@ impl OpenCampaign {
         let mut simulation =
             self.totals.clone().finish(scenario, &campaign, failures, &kinds, None);
         simulation.qualify(&runner, interrupt);
+        simulation.known.clone_from(&self.known);
         simulation.sequel = Sequel::of(&self.source.campaign, Sampler::Both).map(Box::new);
         if let Some(entry) = self.undecided.as_ref().filter(|_| simulation.failure.is_none()) {
             let record = || runner.record_undecided(entry, interrupt);

@@ -4,17 +4,25 @@ use std::borrow::Cow;
 
 use splitbrain_invariants::interrupt::Interrupt;
 
+use crate::protocol::Act;
+use crate::protocol::panic_site::{PanicSite, recording};
 use crate::scenario::failure::FailureFacts;
 use crate::scenario::reason_format::{split_signature, without_signature};
+use crate::scenario::unreplayable::UnreplayableRun;
 use crate::scenario::{DETERMINISTIC, NO_PANIC, Violation};
 use crate::simulate::campaign::Failure;
 use crate::simulate::campaign::corpus::Entry;
 use crate::simulate::campaign::runner::Runner;
 use crate::simulate::campaign::sampler::RunId;
 use crate::system::Replay;
-use crate::system::replay::{replay, replay_all, without_monitors};
+use crate::system::replay::{ReplayDivergence, replay, replay_all, without_monitors};
 use crate::system::untyped::numbered_cluster::RecordLevel;
 use crate::system::untyped::{AnyScenario, AnyStep};
+use crate::util::changes::difference;
+
+/// The steps for making a nondeterministic run fail again, and the least that one attempt counts as.
+const RETRY_STEPS: usize = 1_000_000;
+const MIN_RETRY_COST: usize = 100;
 
 /// Repeats a failing run to record its steps. If that is interrupted, the failure has no steps, and
 /// its seed and number are the witness.
@@ -76,7 +84,8 @@ fn unrepeatable(run: u64, Violation { invariant, reason }: &Violation, why: &str
 /// Repeats a failing run to record it, and confirms the trace by a strict replay.
 fn record_and_confirm(runner: &Runner<'_>, entry: &Entry, failed: &Violation) -> Failure {
     let scenario = runner.prepared.scenario;
-    let (recorded, mut trace) = record(runner, entry, failed);
+    let ((recorded, mut trace), panics) = recording(|| record(runner, entry, failed));
+    let first_violation = recorded.clone();
     let name = format!("{} of seed {}", entry.key().id, entry.seed);
     let nondeterministic =
         |reason: String| Violation { invariant: DETERMINISTIC.to_string(), reason };
@@ -137,6 +146,18 @@ fn record_and_confirm(runner: &Runner<'_>, entry: &Entry, failed: &Violation) ->
             violation = unrepeatable(entry.run, failed, why);
         }
     } else if violation.invariant == DETERMINISTIC {
+        if failed.invariant != DETERMINISTIC && runner.unreplayable.get().is_none() {
+            let first = first_violation.map(|found| ((found, trace.clone()), panics));
+            if let Some(((found, steps), panics)) =
+                first.or_else(|| fail_again(runner, entry, failed))
+            {
+                let site = panics.iter().rfind(|site| found.reason.contains(&site.message));
+                let panic_site = site.map(PanicSite::to_string);
+                let run = UnreplayableRun::new(scenario, found, &steps);
+                runner.unreplayable.get_or_init(|| UnreplayableRun { panic_site, ..run });
+            }
+        }
+
         // This replay calls each handler twice, and so finds the first nondeterministic one.
         match replay(&without_monitors(scenario), &trace, Some(DETERMINISTIC)) {
             Replay::Breaks { steps, violation: found } if found.invariant == DETERMINISTIC => {
@@ -144,10 +165,55 @@ fn record_and_confirm(runner: &Runner<'_>, entry: &Entry, failed: &Violation) ->
                 replays = true;
                 violation.reason = format!("{}; {}", violation.reason, found.reason);
             }
-            _ => violation.reason.push_str(": a handler depends on something beside its arguments"),
+            replayed => {
+                if let Replay::WentAnotherWay(divergence) = replayed
+                    && let Some(difference) = changed_message(&divergence)
+                {
+                    violation.reason += &format!("; a message differs ({difference})");
+                }
+                violation.reason += ": a handler depends on something besides its arguments";
+            }
         }
     }
     Failure { replays, stalls, ..unreplayed(entry, violation, trace) }
+}
+
+/// A violation and its steps, with the panics of the run.
+type Recorded = ((Violation, Vec<AnyStep>), Vec<PanicSite>);
+
+/// Repeats a run of nondeterministic handlers until it fails, or the budget is spent.
+fn fail_again(runner: &Runner<'_>, entry: &Entry, failed: &Violation) -> Option<Recorded> {
+    let attempts = || {
+        let mut steps = 0;
+        while steps < RETRY_STEPS {
+            match recording(|| record(runner, entry, failed)) {
+                ((Some(violation), trace), panics) => return Some(((violation, trace), panics)),
+                ((None, trace), _) => steps += trace.len().max(MIN_RETRY_COST),
+            }
+        }
+        None
+    };
+    // At a limit, the verdict must still say that the run does not repeat.
+    Interrupt::current().run(attempts).ok()?
+}
+
+/// If a replay has sent another message in place of a recorded one, returns how they differ.
+fn changed_message(ReplayDivergence { step, enabled, .. }: &ReplayDivergence) -> Option<String> {
+    let (Act::Deliver { from, message }
+    | Act::Drop { from, message }
+    | Act::Duplicate { from, message }) = &step.act
+    else {
+        return None;
+    };
+    let differences = enabled.iter().filter_map(|other| match &other.act {
+        Act::Deliver { from: sender, message: sent }
+            if (other.node, sender) == (step.node, from) =>
+        {
+            sent.is_same_variant(message).then(|| difference(message, sent))
+        }
+        _ => None,
+    });
+    differences.min_by_key(String::len)
 }
 
 /// Returns the scenario in which to replay a violation. Unlike a run, a replay evaluates goals that

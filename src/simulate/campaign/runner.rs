@@ -8,6 +8,7 @@ use crate::protocol::Span;
 use crate::scenario::Violation;
 use crate::scenario::audit::KnownViolation;
 use crate::scenario::facts::TailRuns;
+use crate::scenario::unreplayable::UnreplayableRun;
 use crate::simulate::campaign::Campaign;
 use crate::simulate::campaign::abandoned::AbandonedRound;
 use crate::simulate::campaign::corpus::Entry;
@@ -68,6 +69,8 @@ pub(super) struct Runner<'a> {
     pub(super) campaign: &'a Campaign,
     /// The violations that end only their own run.
     pub(super) known: Vec<&'a KnownViolation>,
+    /// The first failure that was recorded, but did not replay.
+    pub(super) unreplayable: OnceLock<UnreplayableRun>,
     pub(super) strategy: PlanStrategy,
     /// Whether paced runs follow each timed run.
     pub(super) adds_paced: bool,
@@ -153,7 +156,13 @@ impl<'a> Runner<'a> {
         Ok(Runner {
             prepared,
             campaign,
-            known: scenario.known_violations().iter().collect(),
+            known: scenario
+                .protocol
+                .set_aside()
+                .iter()
+                .chain(scenario.known_violations())
+                .collect(),
+            unreplayable: OnceLock::new(),
             strategy,
             adds_paced,
             adds_tail,

@@ -221,6 +221,7 @@ impl CampaignTotals {
             evidence,
             failure: None,
             others: Vec::new(),
+            unreplayable: None,
             sequel: None,
             runs: results.runs,
             paced,

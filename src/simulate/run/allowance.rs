@@ -1,4 +1,4 @@
-//! Lets the budget of a check end the fault phase of a run.
+//! Lets the budget of a check end the fault phase of a run, and ends storms of messages.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
@@ -6,11 +6,20 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use splitbrain_invariants::interrupt::abandon;
 
 use crate::protocol::Span;
+use crate::protocol::adapters::usage::{AdapterUse, Usage};
+use crate::scenario::SimulationConfig;
+use crate::simulate::Tally;
 use crate::simulate::plan::strategy::{LONGEST_BUSY_PHASE, shortest_fault_phase};
 use crate::simulate::run::{PreparedScenario, Run};
+use crate::system::Start;
+use crate::system::untyped::AnyProtocol;
 
 /// With this many times the allowed messages in flight, a run cannot wait for its progress goal.
 const STORM_FACTOR: usize = 64;
+/// Machines are slow and keep every event. So they have a storm if, after this many steps, at most one
+/// in [`STORM_RATIO`] was not a delivery.
+const STORM_STEPS: u64 = 1_000_000;
+const STORM_RATIO: u64 = 20;
 
 /// What the fault phase of one run may cost.
 #[derive(Clone)]
@@ -44,6 +53,8 @@ pub(super) struct RunLimits {
     /// The number of steps after which the run is over.
     pub(super) steps: u64,
     pub(super) allowance: Option<Allowance>,
+    /// The number of steps after which to look for a storm among machines.
+    pub(super) storm_check: u64,
     /// The time at which the allowance has stopped the run.
     pub(super) stopped_at: Option<Span>,
 }
@@ -51,11 +62,12 @@ pub(super) struct RunLimits {
 impl RunLimits {
     pub(super) fn new(prepared: &PreparedScenario<'_>) -> RunLimits {
         let allowance = prepared.allowance.as_ref().map(Allowance::starting_now);
-        RunLimits { steps: prepared.max_steps, allowance, stopped_at: None }
+        let storm_check = if prepared.ends_storms { STORM_STEPS } else { u64::MAX };
+        RunLimits { steps: prepared.max_steps, allowance, storm_check, stopped_at: None }
     }
 
     pub(super) fn only_steps(steps: u64) -> RunLimits {
-        RunLimits { steps, allowance: None, stopped_at: None }
+        RunLimits { steps, allowance: None, storm_check: u64::MAX, stopped_at: None }
     }
 }
 
@@ -82,6 +94,33 @@ impl Run<'_> {
             ));
         }
         false
+    }
+
+    /// Abandons a run in which machines do little but answer each other, unless the user has chosen a
+    /// limit on steps. The default limit would take minutes, and gigabytes.
+    #[cold]
+    pub(super) fn end_storm(&mut self) {
+        self.limits.storm_check += STORM_STEPS;
+        let (scenario, Tally { steps, delivered, .. }) = (self.scenario, &self.outcome.tally);
+        if !scenario.is_model()
+            || scenario.storm.steps != SimulationConfig::<AnyProtocol>::default().steps
+            || steps.saturating_sub(*delivered) > steps / STORM_RATIO
+        {
+            return;
+        }
+
+        // The handlers of a simulation do not report which wrappers they use.
+        let mut usage = Usage::default();
+        usage.observe(|| Start::of_trace(scenario, &[]));
+        if usage.has(AdapterUse::History) || usage.has(AdapterUse::MachineKey) {
+            let (run, seed, time) = (self.key.id, self.key.seed, Span::micros(self.now));
+            abandon(format!(
+                "{run} of seed {seed} is undecided: it has a storm of messages, with {delivered} \
+                 deliveries in its first {steps} steps ({time}). Nodes may answer each other forever. \
+                 `check` ends such runs early and judges them, and setting SimulationConfig::steps \
+                 lets them continue"
+            ));
+        }
     }
 
     /// The messages that wait at a paused or crashed node do not count.

@@ -17,6 +17,8 @@ pub(crate) struct PreparedScenario<'a> {
     pub(in crate::simulate) max_steps: u64,
     /// Set for the sampled runs of a check.
     pub(in crate::simulate) allowance: Option<Allowance>,
+    /// Whether to abandon a run of machines with a storm of messages. A saved run is never abandoned.
+    pub(in crate::simulate) ends_storms: bool,
     pub(super) rules: RunRules,
 }
 
@@ -32,6 +34,7 @@ impl<'a> PreparedScenario<'a> {
             clusters,
             max_steps: scenario.storm.steps,
             allowance: None,
+            ends_storms: false,
             rules,
         }
     }

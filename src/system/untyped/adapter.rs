@@ -45,7 +45,7 @@ impl<P: Protocol> Adapter<P> {
     /// Returns the adapter for `P`, compiled in the calling crate.
     pub fn new() -> Adapter<P> {
         Adapter {
-            protocol: |typed| AnyProtocol(Arc::new(typed)),
+            protocol: |typed| AnyProtocol::new(Arc::new(typed)),
             message: Value::of,
             timer: Value::of,
             input: Value::of,

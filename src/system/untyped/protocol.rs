@@ -6,10 +6,12 @@ use std::fmt::{self, Debug};
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
+use crate::protocol::adapters::usage::{SharedUsage, Usage};
 use crate::protocol::{
     Answered, ByzantineNodes, ClientId, Connections, Embeds, Label, Node, NodeId, Occurrence,
     Outbox, Protocol, Rules, RuntimeHooks, Shared, StateView, Steps, Summary, Terms,
 };
+use crate::scenario::audit::KnownViolation;
 use crate::scenario::{FunctionId, SampledOperation, To};
 use crate::system::untyped::numbered_cluster::ClusterFactory;
 use crate::system::untyped::{
@@ -18,7 +20,14 @@ use crate::system::untyped::{
 
 /// A type-erased protocol. The engines are compiled for this type only.
 #[derive(Clone)]
-pub struct AnyProtocol(pub(super) Arc<dyn ErasedProtocol>);
+pub struct AnyProtocol(pub(super) Arc<dyn ErasedProtocol>, Arc<CheckContext>);
+
+/// What the copies of an erased scenario share. `Scenario` is a released type, and has no field for it.
+#[derive(Default)]
+struct CheckContext {
+    usage: SharedUsage,
+    known: Vec<KnownViolation>,
+}
 
 /// The object-safe interface to a protocol and to the functions of its scenario.
 pub(crate) trait ErasedProtocol:
@@ -73,6 +82,30 @@ pub(crate) trait ErasedProtocol:
 }
 
 impl AnyProtocol {
+    pub(super) fn new(erased: Arc<dyn ErasedProtocol>) -> AnyProtocol {
+        AnyProtocol(erased, Arc::default())
+    }
+
+    fn handle(&self, node: &mut AnyState, occurrence: AnyOccurrence, out: &mut AnyOutbox) {
+        self.1.usage.observe(|| self.0.handle(node, occurrence, out));
+    }
+
+    /// Returns the wrappers that its handlers have used in searches and replays.
+    pub(crate) fn usage(&self) -> Usage {
+        self.1.usage.get()
+    }
+
+    /// Returns a copy with which all engines continue past these violations.
+    pub(crate) fn setting_aside(&self, known: &[KnownViolation]) -> AnyProtocol {
+        let context = CheckContext { known: known.to_vec(), ..CheckContext::default() };
+        AnyProtocol(Arc::clone(&self.0), Arc::new(context))
+    }
+
+    /// Returns the violations that all engines continue past.
+    pub(crate) fn set_aside(&self) -> &[KnownViolation] {
+        &self.1.known
+    }
+
     /// Returns the request that an event answers, if clients wait for answers.
     pub(crate) fn answered_by(&self, event: &Value) -> Option<(ClientId, u32)> {
         self.0.answered_by(event)
@@ -122,7 +155,7 @@ impl Protocol for AnyProtocol {
     type Event = Value;
 
     fn start(&self, out: &mut Outbox<Self>) -> AnyState {
-        self.0.start(out)
+        self.1.usage.observe(|| self.0.start(out))
     }
 
     fn on_message(
@@ -132,15 +165,15 @@ impl Protocol for AnyProtocol {
         message: Value,
         out: &mut Outbox<Self>,
     ) {
-        self.0.handle(node, Occurrence::Message { from, message }, out);
+        self.handle(node, Occurrence::Message { from, message }, out);
     }
 
     fn on_timeout(&self, node: &mut AnyState, timer: Value, out: &mut Outbox<Self>) {
-        self.0.handle(node, Occurrence::Timeout(timer), out);
+        self.handle(node, Occurrence::Timeout(timer), out);
     }
 
     fn on_input(&self, node: &mut AnyState, input: Value, out: &mut Outbox<Self>) {
-        self.0.handle(node, Occurrence::Input(input), out);
+        self.handle(node, Occurrence::Input(input), out);
     }
 
     fn accepts(&self, me: NodeId, node: &AnyState, input: &Value) -> bool {
@@ -237,7 +270,7 @@ impl Protocol for AnyProtocol {
 
     fn restart(&self, crashed: &AnyState, out: &mut Outbox<Self>) -> AnyState {
         let mut node = crashed.clone();
-        self.0.handle(&mut node, Occurrence::Restart, out);
+        self.handle(&mut node, Occurrence::Restart, out);
         node
     }
 

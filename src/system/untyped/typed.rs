@@ -291,7 +291,7 @@ impl<P: Protocol> Wrapper for Typed<P> {
 
     fn rewrap(&self, protocol: P) -> AnyProtocol {
         let scenario = (self.with_protocol)(&self.scenario, protocol);
-        AnyProtocol(Arc::new(Typed { scenario, codec: self.codec.clone(), ..*self }))
+        AnyProtocol::new(Arc::new(Typed { scenario, codec: self.codec.clone(), ..*self }))
     }
 
     fn unwrap_message(message: &Value) -> Option<&P::Message> {

@@ -1,5 +1,6 @@
 //! What a node can do, and the wrappers of protocols.
 
+mod adapters;
 mod connections;
 mod disks;
 mod slips;

@@ -11,6 +11,7 @@
 //! - `allocator`: detects memory allocators that may read the clock.
 //! - `arguments`: the command line of a node.
 //! - `symbols`: functions of libc that this crate replaces.
+//! - `lent_thread`: runs a sealed machine in the test program, outside of any node.
 //! - `calls`: the table of system calls, which decodes them for the simulated kernel.
 //! - `pointer`: the pointers that they pass.
 //! - `guest`: runs an executable in a node. It has further invariants.
@@ -39,6 +40,7 @@ mod arguments;
 mod calls;
 mod control;
 mod guest;
+mod lent_thread;
 mod node;
 mod origin;
 mod pointer;
@@ -53,6 +55,7 @@ use crate::real::{RealFile, filter, memory_files};
 pub(crate) use arguments::set_arguments;
 pub(crate) use control::Control;
 pub(crate) use guest::{exec, processor_name};
+pub(crate) use lent_thread::LentThread;
 pub(crate) use node::{mark_internal_thread, next_input, report, restarts, task};
 pub(crate) use origin::spawn;
 

@@ -7,7 +7,7 @@
 //! The numbered invariants, here and in the submodules, are those of [`sys`](super).
 
 mod clocks;
-mod context;
+pub(super) mod context;
 mod exit;
 mod kernel_calls;
 mod link;

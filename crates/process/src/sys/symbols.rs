@@ -1,4 +1,5 @@
-//! Functions of libc that the executable replaces. Outside of a node, each calls the original.
+//! Functions of libc that the executable replaces. Outside of a node and of a sealed machine, each
+//! calls the original.
 //!
 //! Clocks and name lookups must be replaced, because libc can answer them without a system call
 //! that the filter would see. The others only save the cost of a trap.
@@ -10,7 +11,7 @@ use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use libc::*;
 
 use super::pointer::Pointer;
-use super::{calls, node, origin};
+use super::{calls, lent_thread, node, origin};
 use crate::kernel::addresses::{Address, loopback, to_ipv6, wildcard};
 
 pub(super) use crate::kernel::processes::USER_ID;
@@ -82,7 +83,9 @@ macro_rules! wrappers {
             a: usize, b: usize, c: usize, d: usize, e: usize, f: usize,
         ) -> isize {
             if !node::is_node() {
-                return original!($name(a, b, c, d, e, f));
+                // SAFETY: invariant 3.
+                let sealed = unsafe { lent_thread::answer($number, [a, b]) };
+                return sealed.unwrap_or_else(|| original!($name(a, b, c, d, e, f)));
             }
             let mut arguments = [a, b, c, d, e, f];
             arguments[$count..].fill(0);
@@ -128,7 +131,7 @@ wrappers! {
     shutdown: SYS_shutdown / 2,
 }
 
-/// The standard library's locks call this for `futex`.
+/// The standard library's locks call this for `futex`, and older versions of `rand` for entropy.
 #[unsafe(no_mangle)]
 unsafe extern "C" fn syscall(
     number: usize,
@@ -142,7 +145,9 @@ unsafe extern "C" fn syscall(
     match number as c_long {
         // SAFETY: invariant 3.
         SYS_futex if node::is_node() => unsafe { handle_syscall(SYS_futex, [a, b, c, d, e, f]) },
-        _ => original!(syscall(number, a, b, c, d, e, f)),
+        // SAFETY: invariant 3.
+        call => unsafe { lent_thread::answer(call, [a, b]) }
+            .unwrap_or_else(|| original!(syscall(number, a, b, c, d, e, f))),
     }
 }
 

@@ -24,6 +24,7 @@ mod real_network;
 mod real_sockets;
 mod released;
 mod saved;
+mod sealed;
 mod semantics;
 mod shrinking;
 mod shutdown;

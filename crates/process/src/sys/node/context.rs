@@ -16,7 +16,7 @@ static HAS_FSGSBASE: AtomicBool = AtomicBool::new(false);
 /// The general registers of interrupted code, indexed by libc's `REG_` constants.
 pub(super) type GeneralRegisters = [greg_t; 23];
 
-pub(super) fn detect_fsgsbase() {
+pub(crate) fn detect_fsgsbase() {
     // SAFETY: the call takes no pointer.
     HAS_FSGSBASE.store(unsafe { getauxval(AT_HWCAP2) } & HWCAP2_FSGSBASE != 0, Relaxed);
 }
@@ -27,11 +27,25 @@ pub(crate) fn has_fsgsbase() -> bool {
 }
 
 /// Returns the address by which the current thread finds its thread-local storage.
-pub(super) fn thread_pointer() -> usize {
+pub(crate) fn thread_pointer() -> usize {
     let pointer;
     // SAFETY: on x86-64, the first word of the thread control block is its own address.
     unsafe { asm!("mov {}, fs:0", out(reg) pointer) };
     pointer
+}
+
+/// # Safety
+/// `pointer` must be that of storage which no other thread uses. The caller must not keep the address
+/// of a thread-local variable across the call.
+pub(crate) unsafe fn set_thread_pointer(pointer: usize) {
+    // SAFETY: the caller guarantees the argument.
+    unsafe {
+        if has_fsgsbase() {
+            asm!("wrfsbase {}", in(reg) pointer, options(nostack));
+        } else {
+            real_syscall(SYS_arch_prctl, [ARCH_SET_FS, pointer, 0]);
+        }
+    }
 }
 
 /// Suspends the current thread, stores its stack pointer in `saved`, and resumes `next`. Returns
@@ -44,11 +58,7 @@ pub(super) unsafe fn switch(saved: *mut usize, next: &Registers) {
     // SAFETY: the caller guarantees the arguments. Nothing uses thread-local storage between the
     // switch of storage and that of stacks, and this thread continues with its own storage.
     unsafe {
-        if has_fsgsbase() {
-            asm!("wrfsbase {}", in(reg) next.tls, options(nostack));
-        } else {
-            real_syscall(SYS_arch_prctl, [ARCH_SET_FS, next.tls, 0]);
-        }
+        set_thread_pointer(next.tls);
         switch_stacks(saved, next.stack);
     }
 }

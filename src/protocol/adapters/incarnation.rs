@@ -1,0 +1,90 @@
+//! What a wrapper knows of a node's earlier lives, even if the protocol discards its state.
+
+use std::cell::Cell;
+use std::cmp::Ordering;
+use std::hash::{Hash, Hasher};
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+
+use crate::protocol::Span;
+
+/// One life of a node. Only its number is compared.
+#[derive(Clone, Copy, Debug, Default)]
+#[non_exhaustive]
+pub struct Incarnation {
+    /// The number of earlier lives.
+    pub number: u32,
+    /// The time of a clock that a restart does not reset.
+    pub clock: Span,
+}
+
+/// Until this is set, no state contains an incarnation.
+static IS_USED: AtomicBool = AtomicBool::new(false);
+
+thread_local! {
+    /// The next life of the node that is restarting.
+    static NEXT: Cell<Option<Incarnation>> = const { Cell::new(None) };
+    /// Whether its old state is being searched for incarnations.
+    static IS_VISITING: Cell<bool> = const { Cell::new(false) };
+}
+
+impl Incarnation {
+    /// During a restart, returns the successor of those in the old state. Otherwise returns the first.
+    pub fn current() -> Incarnation {
+        IS_USED.store(true, Relaxed);
+        NEXT.get().unwrap_or_default()
+    }
+}
+
+/// A restart in progress, until it is dropped.
+pub(crate) struct Restarting(Option<Incarnation>);
+
+impl Restarting {
+    pub(crate) fn after(old: &impl Ord) -> Option<Restarting> {
+        IS_USED.load(Relaxed).then(|| {
+            let restarting = Restarting(NEXT.take());
+            // Unlike equality and hashes, an ordering has no shortcut, so this visits every field.
+            IS_VISITING.set(true);
+            let _ = old.cmp(old);
+            IS_VISITING.set(false);
+            restarting
+        })
+    }
+}
+
+impl Drop for Restarting {
+    fn drop(&mut self) {
+        IS_VISITING.set(false);
+        NEXT.set(self.0);
+    }
+}
+
+impl PartialEq for Incarnation {
+    fn eq(&self, other: &Self) -> bool {
+        self.number == other.number
+    }
+}
+
+impl Eq for Incarnation {}
+
+impl PartialOrd for Incarnation {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl Ord for Incarnation {
+    fn cmp(&self, other: &Self) -> Ordering {
+        if IS_VISITING.get() {
+            let Incarnation { number, clock } = NEXT.get().unwrap_or_default();
+            let (number, clock) = (number.max(self.number + 1), clock.max(self.clock));
+            NEXT.set(Some(Incarnation { number, clock }));
+        }
+        self.number.cmp(&other.number)
+    }
+}
+
+impl Hash for Incarnation {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        self.number.hash(hasher);
+    }
+}

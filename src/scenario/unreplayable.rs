@@ -1,0 +1,60 @@
+//! A failing run of nondeterministic handlers. Only its steps are known, because states come from a
+//! replay.
+
+use std::fmt;
+
+use crate::protocol::{Protocol, Step};
+use crate::scenario::{Scenario, Violation};
+
+/// How to make the handlers of a model deterministic.
+pub(crate) const REMEDY: &str = "take random numbers and time from the outbox, and replace `HashMap` \
+    with `BTreeMap`. For code that you cannot change, `splitbrain_process::sealed` makes all three repeat";
+
+/// The most steps that are printed, and the most characters of each.
+const MAX_STEPS: usize = 60;
+const MAX_WIDTH: usize = 160;
+
+/// A run that has failed, but that no replay repeats.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct UnreplayableRun {
+    /// The invariant that it violated, and why.
+    pub violation: Violation,
+    /// Where it panicked, if it did.
+    pub panic_site: Option<String>,
+    /// All its steps.
+    pub steps: Vec<String>,
+}
+
+impl UnreplayableRun {
+    pub(crate) fn new<P: Protocol>(
+        scenario: &Scenario<P>,
+        mut violation: Violation,
+        steps: &[Step<P>],
+    ) -> UnreplayableRun {
+        violation.reason = scenario.with_node_names(&violation.reason);
+        let steps = steps.iter().map(|step| scenario.with_node_names(&step.to_string())).collect();
+        UnreplayableRun { violation, panic_site: None, steps }
+    }
+
+    /// Lists the last steps, each after a newline.
+    pub(crate) fn last_steps(&self) -> String {
+        let skipped = self.steps.len().saturating_sub(MAX_STEPS);
+        let mut text = String::from(if skipped > 0 { "\n      …" } else { "" });
+        for (number, step) in (1..).zip(&self.steps).skip(skipped) {
+            let mark = if number == self.steps.len() { '✗' } else { ' ' };
+            let rest = if step.chars().count() > MAX_WIDTH { "…" } else { "" };
+            text += &format!("\n{mark}{number:6}  {step:.MAX_WIDTH$}{rest}");
+        }
+        text
+    }
+}
+
+impl fmt::Display for UnreplayableRun {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Violation { invariant, reason } = &self.violation;
+        writeln!(f, "this run violated `{invariant}`, but is not replayable: {reason}")?;
+        self.panic_site.iter().try_for_each(|site| writeln!(f, "  note: {site}"))?;
+        f.write_str(&self.last_steps())
+    }
+}
