@@ -54,6 +54,64 @@ pub struct Violation {
 /// - [`stabilizes`](Invariant::stabilizes): the same, and the predicate then stays true.
 /// - [`converges`](Invariant::converges): liveness, on one schedule after faults stop.
 ///
+/// # Example
+///
+/// Node `n0` broadcasts a decision once, so the others learn it only if no message is lost. The
+/// state of a node is whether it knows the decision. A node that learns it emits an event.
+///
+/// ```
+/// # use splitbrain::*;
+/// # #[data(Saved)]
+/// # struct Decide;
+/// # impl Protocol for Decide {
+/// #     type State = bool;
+/// #     type Message = ();
+/// #     type Timer = Nothing;
+/// #     type Input = ();
+/// #     type Event = ();
+/// #     fn start(&self, _: &mut Outbox<Self>) -> bool { false }
+/// #     fn on_input(&self, knows: &mut bool, _: (), out: &mut Outbox<Self>) {
+/// #         *knows = true;
+/// #         out.broadcast(());
+/// #     }
+/// #     fn on_message(&self, knows: &mut bool, _: NodeId, _: (), out: &mut Outbox<Self>) {
+/// #         *knows = true;
+/// #         out.emit(());
+/// #     }
+/// # }
+/// fn agree(_: &Decide, nodes: &Nodes<Decide>) -> InvariantResult {
+///     let agree = nodes.iter().all(|node| node.state == nodes[0].state);
+///     if agree { Ok(()) } else { violated("only some nodes know") }
+/// }
+/// let scenario = Scenario::new("decide", Decide, 3).client([(To::Node(NodeId(0)), ())]);
+/// let check = |invariant| scenario.clone().invariant(invariant).explore();
+///
+/// // Safety.
+/// let secret = Invariant::<Decide>::node("secret", "Only n0 knows.", |_, id, node| {
+///     if node.state && id != NodeId(0) { violated(format!("{id} knows")) } else { Ok(()) }
+/// });
+/// check(secret).assert_violates("secret");
+/// check(Invariant::nodes("agree", "Nodes always agree.", agree)).assert_violates("agree");
+/// check(Invariant::quiescent("agree", "Idle nodes agree.", agree)).assert_holds();
+///
+/// // Liveness.
+/// let config = RecoveryConfig::default();
+/// let recovers = Invariant::recovers("agree", "Nodes come to agree.", config, agree);
+/// check(recovers.clone()).assert_holds();
+/// check(recovers.clone().despite_loss()).assert_violates("agree");
+/// check(recovers.despite_cuts(1)).assert_violates("agree");
+/// check(Invariant::stabilizes("agree", "It lasts.", config, 1.s(), agree)).assert_holds();
+///
+/// fn track(waiting: &mut Obligations<NodeId>, observed: &Observed<'_, Decide>) {
+///     match observed {
+///         Observed::Input { .. } => waiting.open(NodeId(2)),
+///         Observed::Event { node, .. } => waiting.close(node),
+///         Observed::Crash { .. } | Observed::Restart { .. } => {}
+///     }
+/// }
+/// check(Invariant::responds("learns", "n2 learns the decision.", config, track)).assert_holds();
+/// ```
+///
 /// # Capturing variables
 ///
 /// These constructors take function pointers, so that Rust can infer the protocol from where the
@@ -102,8 +160,7 @@ pub enum InvariantKind {
     Quiescent,
     /// Created by [`Invariant::converges`].
     Converges,
-    /// Created by [`Invariant::recovers`], [`Invariant::recovers_despite_loss`],
-    /// [`Invariant::responds`] or [`Invariant::stabilizes`].
+    /// Created by [`Invariant::recovers`], [`Invariant::responds`] or [`Invariant::stabilizes`].
     Recovers,
     /// Created by [`Invariant::history`] or [`Scenario::refines`](crate::Scenario::refines).
     History,
@@ -175,6 +232,8 @@ impl<P: Protocol> Invariant<P> {
     }
 
     /// Creates an invariant of each node on its own. It is checked whenever a node changes.
+    ///
+    /// For an example, see [`Invariant`](Invariant#example).
     pub fn node(
         name: &str,
         description: &str,
@@ -186,6 +245,8 @@ impl<P: Protocol> Invariant<P> {
 
     /// Creates an invariant of all nodes together, including those that are down. It does not see
     /// messages.
+    ///
+    /// For an example, see the [crate documentation](crate#example).
     #[doc(alias = "always")]
     pub fn nodes(
         name: &str,
@@ -214,6 +275,8 @@ impl<P: Protocol> Invariant<P> {
     ///
     /// Pending timeouts do not prevent quiescence, so a node may still be about to retry a lost
     /// request. Accept such a node ([`Node::has_set`]), or use [`recovers`](Invariant::recovers).
+    ///
+    /// For an example, see [`Invariant`](Invariant#example).
     #[doc(alias = "deadlock")]
     pub fn quiescent(
         name: &str,
@@ -261,13 +324,14 @@ impl<P: Protocol> Invariant<P> {
     /// [perfect failure detector](crate::Scenario::input_guard_about) keeps reporting.
     ///
     /// Messages are lost only as the scenario allows: by its [`drops`](crate::Faults::drops), on
-    /// [set links](crate::Links::Set), or with
-    /// [`recovers_despite_loss`](Invariant::recovers_despite_loss). Each loss is a step of the
-    /// counterexample.
+    /// [set links](crate::Links::Set), or with [`despite_loss`](Invariant::despite_loss). Each loss
+    /// is a step of the counterexample.
     ///
     /// Exploration checks this from every state that it reached. It reports the most timeouts that
     /// recovery takes, or a run that ends or loops without recovering. A simulated run samples a
     /// few schedules when its faults stop.
+    ///
+    /// For an example, see [`Invariant`](Invariant#example).
     #[doc(alias("eventually", "liveness", "leads to"))]
     pub fn recovers(
         name: &str,
@@ -279,13 +343,8 @@ impl<P: Protocol> Invariant<P> {
         Invariant::new(name, description, Scope::Recovers(rules, Arc::new(recovered)))
     }
 
-    /// Like [`recovers`](Invariant::recovers), but also under message loss, whatever the scenario's
-    /// budget of drops is. Unlike a budget, this adds no states to the main search.
-    ///
-    /// A message to a node that is down may be lost. So may all messages in flight at the moment
-    /// when faults stop, unless the links are FIFO, timers wait for messages, or the scenario
-    /// assumes [`lost_only_when_down`](crate::Scenario::lost_only_when_down). In the first two cases,
-    /// the check is inconclusive unless the scenario has drops or makes that assumption.
+    /// Superseded by [`despite_loss`](Invariant::despite_loss).
+    #[doc(hidden)]
     pub fn recovers_despite_loss(
         name: &str,
         description: &str,
@@ -330,6 +389,8 @@ impl<P: Protocol> Invariant<P> {
     /// }
     /// ```
     ///
+    /// The example of [`Invariant`](Invariant#example) checks such a property.
+    ///
     /// # Panics
     /// If `sampled_for` is zero.
     #[doc(alias("eventually always", "stability", "stabilises"))]
@@ -346,13 +407,21 @@ impl<P: Protocol> Invariant<P> {
     }
 
     /// Makes [`responds`](Invariant::responds), [`recovers`](Invariant::recovers) or
-    /// [`stabilizes`](Invariant::stabilizes) also cover the message loss that
-    /// [`recovers_despite_loss`](Invariant::recovers_despite_loss) describes.
+    /// [`stabilizes`](Invariant::stabilizes) also cover message loss, whatever the scenario's
+    /// budget of drops is. Unlike a budget, this adds no states to the main search.
+    ///
+    /// A message to a node that is down may be lost. So may all messages in flight at the moment
+    /// when faults stop, unless the links are FIFO, timers wait for messages, or the scenario
+    /// assumes [`lost_only_when_down`](crate::Scenario::lost_only_when_down). In the first two cases,
+    /// the check is inconclusive unless the scenario has drops or makes that assumption.
+    ///
+    /// For an example, see [`Invariant`](Invariant#example).
     ///
     /// # Panics
     /// If the invariant is of another kind.
     #[must_use]
     #[track_caller]
+    #[doc(alias = "recovers_despite_loss")]
     pub fn despite_loss(mut self) -> Invariant<P> {
         self.recovery_rules_mut("despite_loss").despite_loss = true;
         self
@@ -375,6 +444,8 @@ impl<P: Protocol> Invariant<P> {
     ///
     /// The monitor can be one from [`invariants`](crate::invariants), or any value of your own. It
     /// is part of the explored state, so keep it small and discard what no longer matters.
+    ///
+    /// For an example, see [chapter 2 of the guide](crate::guide::chapter_2).
     #[doc(alias("monitor", "history variable", "linearizability"))]
     #[doc(alias("record_msg_in", "record_msg_out"))]
     pub fn history<M: Data>(
