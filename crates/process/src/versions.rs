@@ -23,13 +23,16 @@ pub enum Model {
     /// A thread that wakes another runs on until its next system call, and a lookup of `localhost`
     /// gives one address.
     V5,
-    /// The latest version.
+    /// Any thread takes a signal for its process, no kill is aimed at a reply, and only failures
+    /// slow down restarts.
     V6,
+    /// The latest version.
+    V7,
 }
 
 impl Model {
     /// The version of new runs.
-    pub const LATEST: Model = Model::V6;
+    pub const LATEST: Model = Model::V7;
 
     /// Returns what distinguishes the campaigns of this version from those of others.
     pub fn fingerprint_salt(self) -> u64 {
@@ -329,6 +332,11 @@ impl Model {
     /// can get `SIGPIPE`.
     pub fn has_signal_details(self) -> bool {
         self >= Model::V3
+    }
+
+    /// Returns whether a signal for a process is reserved for the thread that Linux prefers.
+    pub fn routes_signals(self) -> bool {
+        self >= Model::V7
     }
 
     /// Returns whether priorities, affinities, capabilities and the settings of `prctl` are kept.

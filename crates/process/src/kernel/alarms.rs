@@ -148,7 +148,7 @@ impl Kernel {
             for alarm in process.alarms.values_mut() {
                 let used = self.processes.cpu_times.get(&alarm.clock).copied().unwrap_or(0);
                 let now = if is_cpu_clock(alarm.clock) { used } else { self.now };
-                due.extend(alarm.expire(now));
+                due.extend(alarm.expire(now).map(|it| (it, is_cpu_clock(alarm.clock))));
 
                 // Waiting does not advance a CPU clock.
                 if let Some(deadline) = alarm.deadline
@@ -159,8 +159,8 @@ impl Kernel {
             }
         }
 
-        for Notification { target, info } in due {
-            self.send_signal(target, info);
+        for (Notification { target, info }, counts_cpu) in due {
+            self.send_signal_via(counts_cpu.then(|| self.threads.running().id), target, info);
         }
         shortest
     }

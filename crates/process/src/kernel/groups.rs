@@ -17,12 +17,20 @@ pub(crate) struct Member {
     pub group: usize,
     pub session: usize,
     pub(super) exit_signal: i32,
+    pub(super) parent_thread: usize,
 }
 
 impl Process {
     pub(super) fn member(&self) -> Member {
         let Process { id, parent, group, session, ties, .. } = *self;
-        Member { id, parent, group, session, exit_signal: ties.exit_signal }
+        Member {
+            id,
+            parent,
+            group,
+            session,
+            exit_signal: ties.exit_signal,
+            parent_thread: ties.parent_thread,
+        }
     }
 }
 
@@ -48,7 +56,14 @@ impl Kernel {
     pub fn member(&mut self, id: i32) -> Result<Member> {
         let id = if id == 0 { self.process().id } else { id as usize };
         if id == INIT {
-            return Ok(Member { id, parent: 0, group: id, session: id, exit_signal: 0 });
+            return Ok(Member {
+                id,
+                parent: 0,
+                group: id,
+                session: id,
+                exit_signal: 0,
+                parent_thread: 0,
+            });
         }
         self.processes.members().find(|member| member.id == id).ok_or(Stop::Errno(ESRCH))
     }

@@ -1,6 +1,7 @@
 //! Simulated signals. A thread takes one at the end of a system call, which it may interrupt.
 
 mod pending;
+mod routing;
 mod sending;
 
 use std::ops::Range;
@@ -56,10 +57,18 @@ pub(crate) struct ThreadSignals {
     pub(super) pending: Pending,
     /// The signals that `sigtimedwait` waits for.
     pub(super) awaited: SignalSet,
+    /// The signals of its process that only it takes, while they are pending.
+    pub(super) reserved: SignalSet,
     /// The mask to restore after a call that has its own, such as `sigsuspend`.
     pub(super) saved_mask: Option<SignalSet>,
     /// The stack of `sigaltstack`.
     pub stack: Option<Range<usize>>,
+}
+
+impl ThreadSignals {
+    pub(super) fn accepts(&self, set: SignalSet) -> bool {
+        set & (!self.mask | self.awaited) != 0
+    }
 }
 
 /// A signal that the current thread has taken. If its action is the default, it is fatal.
@@ -107,11 +116,7 @@ impl Kernel {
 
     pub fn set_mask(&mut self, mask: SignalSet) {
         self.threads.current().signals.mask = mask & !UNBLOCKABLE;
-        // Another thread has to take what this one now blocks.
-        let Process { id, pending: Pending { set: pending, .. }, .. } = *self.process();
-        if pending & mask != 0 {
-            self.threads.interrupt_one(id, pending & mask);
-        }
+        self.reroute_signals(mask);
     }
 
     /// Replaces the mask until the current call has ended.
@@ -171,7 +176,8 @@ impl Kernel {
     /// the current thread has to take.
     pub(super) fn next_signal(&mut self) -> Option<i32> {
         while !self.threads.current().is_stopped {
-            let signal = lowest(self.pending_signals() & !self.threads.current().signals.mask)?;
+            let own = &self.threads.running().signals;
+            let signal = lowest((own.pending.set | self.unreserved_signals()) & !own.mask)?;
             let stops =
                 bit(signal) & STOPS != 0 && self.process().action(signal).handler == SIG_DFL;
             if !stops && !self.process().ignores(signal) {
@@ -213,7 +219,11 @@ impl Kernel {
 
     /// Returns the signal that the current thread takes now that its call has ended, if any.
     pub fn take_signal(&mut self) -> Option<Delivery> {
-        self.threads.current().signals.awaited = 0;
+        let signals = &mut self.threads.current().signals;
+        let blocked_again = std::mem::take(&mut signals.awaited) & signals.mask;
+        if blocked_again != 0 && self.model.routes_signals() {
+            self.reroute_signals(blocked_again);
+        }
         let Some(signal) = self.next_signal() else {
             let mask = self.threads.current().signals.saved_mask.take()?;
             self.set_mask(mask);

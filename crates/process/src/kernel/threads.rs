@@ -254,9 +254,7 @@ impl Threads {
     /// Interrupts the first thread of a process that accepts one of these signals.
     pub(super) fn interrupt_one(&mut self, process: usize, set: SignalSet) {
         let mut threads = self.all.iter_mut().filter(|thread| thread.process == process);
-        if let Some(thread) =
-            threads.find(|thread| set & (!thread.signals.mask | thread.signals.awaited) != 0)
-        {
+        if let Some(thread) = threads.find(|thread| thread.signals.accepts(set)) {
             thread.interrupt();
         }
     }

@@ -140,7 +140,8 @@ impl Kernel {
                 child.exit_signal
             };
             if signal != 0 {
-                self.send_signal(
+                self.send_signal_via(
+                    Some(child.parent_thread),
                     Target::Process(child.parent),
                     SignalInfo { signal, ..change.info(child.id) },
                 );

@@ -22,6 +22,11 @@ fn queued_signals_and_timers_behave_as_on_linux() {
 }
 
 #[test]
+fn a_signal_goes_to_the_thread_that_linux_chooses() {
+    compare("signal_threads");
+}
+
+#[test]
 fn priorities_limits_and_credentials_behave_as_on_linux() {
     compare("tasks");
 }

@@ -47,7 +47,7 @@ fn a_counterexample_keeps_its_kernel_model() {
     let file = test(&bin, ONE_ECHO).save(root.path()).unwrap().join(COUNTEREXAMPLE);
     let node = NodeOptions::parse(&["--bin", &bin]).unwrap();
     assert_violates(&replay(&file, &node, &mut NoObserver).unwrap(), Property::NoCrash);
-    fs::write(&file, fs::read_to_string(&file).unwrap().replace(r#""kernel": "v6","#, "")).unwrap();
+    fs::write(&file, fs::read_to_string(&file).unwrap().replace(r#""kernel": "v7","#, "")).unwrap();
     assert_holds(&replay(&file, &node, &mut NoObserver).unwrap());
 }
 
@@ -67,7 +67,7 @@ fn a_file_that_says_v3_replays_on_the_kernel_that_reproduces_it() {
             &format!("main-{kernel}{operator}"),
             &shell_node(&format!("{is_v3} {operator} exit 3")),
         );
-        fs::write(&file, text.replace("v6", kernel)).unwrap();
+        fs::write(&file, text.replace("v7", kernel)).unwrap();
         let node = NodeOptions::parse(&["--bin", &bin]).unwrap();
         let report = replay(&file, &node, &mut NoObserver).unwrap();
         if holds {

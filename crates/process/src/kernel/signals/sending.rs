@@ -36,6 +36,11 @@ impl Kernel {
 
     /// Sends a valid signal. A target that does not exist is ignored.
     pub fn send_signal(&mut self, target: Target, info: SignalInfo) {
+        self.send_signal_via(None, target, info);
+    }
+
+    /// Like [`send_signal`](Self::send_signal), but prefers a `thread` to the main one.
+    pub fn send_signal_via(&mut self, thread: Option<usize>, target: Target, info: SignalInfo) {
         let may_queue = self.model.has_signal_details();
         for id in self.recipients(target) {
             match info.signal {
@@ -54,7 +59,7 @@ impl Kernel {
                 thread.interrupt();
             } else if let Some(process) = self.processes.find(id) {
                 process.pending.add(info, may_queue);
-                self.threads.interrupt_one(id, bit(info.signal));
+                self.route_signal(id, info.signal, thread.unwrap_or(id));
             }
         }
         self.wake_signal_readers(bit(info.signal));

@@ -49,7 +49,9 @@ pub(super) fn rt_sigprocmask(
 }
 
 pub(super) fn rt_sigpending(kernel: &mut Kernel, set: Pointer) -> Result<()> {
-    set.write(kernel.pending_signals())
+    let mask = kernel.threads.current().signals.mask;
+    let reported = if kernel.model.routes_signals() { mask } else { SignalSet::MAX };
+    set.write(kernel.pending_signals() & reported)
 }
 
 pub(super) fn rt_sigsuspend(kernel: &mut Kernel, mask: Pointer) -> Result<()> {

@@ -55,6 +55,7 @@ pub(crate) fn exit_thread() -> ! {
         // Linux ignores a bad address here.
         let _ = word.write(0i32);
         calls::reconciled(kernel, |kernel| calls::announce_exit(kernel, word));
+        kernel.leave_signals();
         (me, kernel.threads.exit())
     });
 
