@@ -153,3 +153,14 @@ fn hosts_that_start_together_read_different_times() {
     let times = logs.split_whitespace().filter(|word| word.starts_with("time=1"));
     assert_eq!(BTreeSet::from_iter(times).len(), 3, "{logs}");
 }
+
+#[test]
+fn a_kill_is_aimed_between_a_commit_and_its_reply() {
+    // Only such a kill makes a write take effect without an answer.
+    let client = ("CLIENT_BUG", "FAIL_ON_TIMEOUT = '1'\nenv.PATIENT");
+    let project = Project::new(&[client, (r#""1s""#, "'3s'")]);
+    for seed in 1..=4 {
+        let run = format!("run cluster.toml --seed {seed} --first-run 0.1 --runs 1 --no-shrink");
+        project.expect(exit::VIOLATED, &run);
+    }
+}

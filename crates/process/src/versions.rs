@@ -365,6 +365,11 @@ impl Model {
         self >= Model::V3
     }
 
+    /// Returns whether a simulation can stall a server between a change of a file and its reply.
+    pub fn stalls_replies(self) -> bool {
+        self >= Model::V7
+    }
+
     /// Returns whether the crash of a child process fails its node.
     pub fn reports_child_crashes(self) -> bool {
         self >= Model::V3

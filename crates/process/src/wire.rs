@@ -142,6 +142,15 @@ impl Effect {
     pub fn is_output(&self) -> bool {
         !matches!(self, Effect::Changes(_) | Effect::Stores(_) | Effect::Sync(..))
     }
+
+    pub fn sends_data(&self) -> bool {
+        matches!(
+            self,
+            Effect::Segment(_, _, Segment::Data { .. })
+                | Effect::Appended(..)
+                | Effect::Datagram(..)
+        )
+    }
 }
 
 /// Return addresses relative to the anchor, innermost first and padded with zeros. It needs no

@@ -26,6 +26,8 @@ pub(crate) struct RunTraits {
     pub(crate) has_long_pause: bool,
     /// Alternates between timed runs, and between the paced runs that follow one.
     pub(in crate::simulate) is_odd: bool,
+    /// Whether servers stall between a commit and its reply, if their kernel has such stalls.
+    pub(in crate::simulate) stalls_replies: bool,
 }
 
 impl RunTraits {
@@ -53,8 +55,15 @@ impl RunTraits {
             has_idle_gaps,
             has_long_pause: has_idle_gaps && plan.faults.first().is_some_and(pauses_all),
             is_odd: is_odd(run, &profile),
+            stalls_replies: profile.servers.is_some() && stalls_replies(scenario, run),
         }
     }
+}
+
+/// One in six paced runs has the stalls, because each adds a step.
+fn stalls_replies(scenario: &AnyScenario, run: RunId) -> bool {
+    let kinds = scenario.simulated_faults();
+    matches!(run, RunId::Paced(_, index) if index % 6 == 1) && (kinds.crashes || kinds.power)
 }
 
 fn is_odd(run: RunId, profile: &RuntimeProfile) -> bool {

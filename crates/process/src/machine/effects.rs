@@ -32,7 +32,12 @@ impl Machine {
         exits: bool,
         context: &mut Context<'_>,
     ) {
-        let stall = self.choose_stall(&effects, exits, context);
+        let chosen = self.choose_stall(&effects, exits, context);
+        let reply = self.take_reply_stall(&effects, context);
+        let stall = reply.or(chosen);
+        if stall.is_some() {
+            context.choices.describe_schedule(|| "to stall between two system calls".to_string());
+        }
         self.record_effects(&effects, stall, context);
         if let Some(index) = stall {
             let effects = crash_points::withhold(&mut effects, index);
@@ -40,6 +45,10 @@ impl Machine {
             context.actions.push(Action::Set(Timer::Boot, disk_delay(context.settings)));
         }
         self.apply(effects, exits && !self.is_stalled(), context);
+        // A kill that is aimed at the reply must not undo the commit.
+        if reply.is_some() {
+            self.confirm_changes();
+        }
     }
 
     /// Returns the index of the effect before which the step stalls, if it does.
@@ -62,7 +71,6 @@ impl Machine {
         } else {
             return None;
         };
-        choices.describe_schedule(|| "to stall between two system calls".to_string());
         Some(points[index])
     }
 

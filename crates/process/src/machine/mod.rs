@@ -70,6 +70,8 @@ pub struct Machine {
     stall: Option<Arc<effects::Stall>>,
     /// The number of times that this process has stalled in a simulation.
     stalls: u32,
+    /// Whether a simulated server has changed a file since it last sent data.
+    has_written: bool,
     /// The local time from which the monotonic clock counts.
     powered_on: u64,
     restarts: u32,
@@ -222,6 +224,7 @@ impl Machine {
             crash: None,
             stall: None,
             stalls: 0,
+            has_written: false,
             powered_on: 0,
             restarts: 0,
             clock: Clock::new(settings, choices),

@@ -7,6 +7,7 @@ use std::mem::discriminant;
 use rustc_hash::FxBuildHasher;
 use splitbrain::Span;
 use splitbrain::engine::Shape;
+use splitbrain::simulate::REPLY_CALL;
 
 use super::{Context, Machine};
 use crate::packet::{Datagram, Segment};
@@ -79,13 +80,40 @@ impl Context<'_> {
 }
 
 impl Machine {
+    /// Returns the index of the first message since a file has changed, if the run stalls the step
+    /// there.
+    pub(super) fn take_reply_stall(
+        &mut self,
+        effects: &[Effect],
+        context: &mut Context<'_>,
+    ) -> Option<usize> {
+        let may_stall =
+            context.settings.model.stalls_replies() && context.settings.crash_points > 0;
+        if !(may_stall && self.is_timed && context.is_server && context.is_paced()) {
+            return None;
+        }
+        let mut reply = None;
+        for (index, effect) in effects.iter().enumerate() {
+            self.has_written |= !effect.is_output();
+            if effect.sends_data() && std::mem::take(&mut self.has_written) {
+                reply.get_or_insert(index);
+            }
+        }
+        let (reply, Context { choices, me, .. }) = (reply?, context);
+        let stall = choices.pacing().and_then(|pacing| pacing.stalls.get_mut(me.index()));
+        let is_due = stall.and_then(|stall| stall.take_if(|it| it.call == REPLY_CALL)).is_some();
+        (choices.imposed(is_due.into()) == 1).then_some(reply)
+    }
+
     /// Returns the stall that the run has planned for this process, and records it in the trace.
     pub(super) fn take_planned_stall(&self, context: &mut Context<'_>) -> Option<PlannedStall> {
         if !(self.is_timed && self.is_running() && context.is_paced()) {
             return None;
         }
         let Context { choices, me, .. } = context;
-        let stall = choices.pacing().and_then(|pacing| pacing.stalls.get_mut(me.index())?.take());
+        let stall = choices.pacing().and_then(|pacing| {
+            pacing.stalls.get_mut(me.index())?.take_if(|it| it.call != REPLY_CALL)
+        });
         let stall = stall.filter(|stall| stall.until > self.clock());
         let call @ 1.. = choices.imposed(stall.map_or(0, |it| it.call.into())) as u8 else {
             return None;

@@ -12,7 +12,7 @@ use std::num::NonZeroU8;
 
 use rand_chacha::ChaCha8Rng;
 
-use self::tactics::{Action, ROTATION, Tactic, Trigger};
+use self::tactics::{Action, LOST_REPLY, ROTATION, Tactic, Trigger};
 use self::traffic::{Occasion, Traffic};
 use self::triggers::TriggerState;
 use crate::protocol::pacing::StepSummary;
@@ -21,7 +21,7 @@ use crate::simulate::plan::availability::FaultFilter;
 use crate::simulate::plan::program_fault::ProgramFault;
 use crate::simulate::plan::row::PacedFaults;
 use crate::simulate::plan::sampled::SampledRun;
-use crate::simulate::plan::strategy::{PlanStrategy, pick, whole_millis};
+use crate::simulate::plan::strategy::{FaultChoice, PlanStrategy, pick, whole_millis};
 use crate::simulate::plan::{Fault, Plan, TimedFault};
 use crate::simulate::{RunId, RunKey};
 use crate::system::untyped::AnyScenario;
@@ -109,7 +109,7 @@ impl Nemesis<'_> {
         } else {
             lists[turn as usize]
         };
-        let allowed = list.iter().filter(|tactic| self.allows(tactic.action));
+        let allowed = list.iter().chain([&LOST_REPLY]).filter(|tactic| self.allows(tactic.action));
         allowed.map(|tactic| (*tactic, TriggerState::default())).collect()
     }
 
@@ -120,9 +120,10 @@ impl Nemesis<'_> {
             Action::Cut | Action::CutBusiest => kinds.partitions && self.traffic.servers.len() > 1,
             Action::Stall => kinds.pauses,
             Action::PauseClient | Action::AlignClients => kinds.pauses && self.clients().len() > 1,
-            Action::Crash | Action::CrashAll | Action::CrashDuringPause => {
-                !self.strategy.crash_choices().is_empty()
-            }
+            Action::Crash
+            | Action::CrashAll
+            | Action::CrashDuringPause
+            | Action::KillBeforeReply => !self.strategy.crash_choices().is_empty(),
             Action::Any => self.strategy.has_paced_faults(),
         }
     }
@@ -138,6 +139,7 @@ impl Nemesis<'_> {
         node: NodeId,
         at: Span,
         step: &StepSummary,
+        withholds_reply: bool,
         faults: &mut Vec<TimedFault>,
     ) -> Vec<usize> {
         if step.has_succeeded {
@@ -147,6 +149,9 @@ impl Nemesis<'_> {
         let mut shortened = Vec::new();
         for index in 0..self.tactics.len() {
             let tactic = self.tactics[index].0;
+            if tactic.action == Action::KillBeforeReply && !withholds_reply {
+                continue;
+            }
             for target in self.targets(index, own, &messages) {
                 if !self.is_ready(tactic, target, at, faults) {
                     continue;
@@ -177,9 +182,10 @@ impl Nemesis<'_> {
         occasions.retain(|occasion| {
             let is_server = self.traffic.is_server(occasion.node);
             let is_eligible = match action {
-                Action::Crash | Action::CrashAll | Action::CrashDuringPause => {
-                    self.strategy.may_crash.contains(&occasion.node)
-                }
+                Action::Crash
+                | Action::CrashAll
+                | Action::CrashDuringPause
+                | Action::KillBeforeReply => self.strategy.may_crash.contains(&occasion.node),
                 Action::Stall | Action::Cut | Action::CutBusiest => is_server,
                 Action::PauseClient => !is_server && !messages.is_empty(),
                 Action::Hold | Action::AlignClients | Action::Any => true,
@@ -200,7 +206,7 @@ impl Nemesis<'_> {
         let may_crash = faults.iter().filter(|timed| timed.fault.is_crash()).count() < MAX_CRASHES;
         let mut active = faults.iter().filter(|timed| timed.at + timed.lasts > at);
         match tactic.action {
-            Action::Crash | Action::CrashAll | Action::Any => may_crash,
+            Action::Crash | Action::CrashAll | Action::KillBeforeReply | Action::Any => may_crash,
             Action::CrashDuringPause => {
                 may_crash
                     && active.any(|timed| {
@@ -240,7 +246,14 @@ impl Nemesis<'_> {
             }
             Action::PauseClient => vec![timed(Fault::Pause(target))],
             Action::AlignClients => clients.into_iter().map(Fault::Pause).map(timed).collect(),
-            Action::Crash | Action::CrashDuringPause | Action::CrashAll => {
+            // A power failure may lose the commit, and does not make the client retry at once.
+            Action::KillBeforeReply if strategy.crash_choices().contains(&FaultChoice::Crash) => {
+                vec![timed(Fault::Crash(target))]
+            }
+            Action::Crash
+            | Action::CrashDuringPause
+            | Action::CrashAll
+            | Action::KillBeforeReply => {
                 let crash = strategy.sample_crash(stream);
                 let nodes = strategy.may_crash.iter().copied();
                 let nodes = nodes.filter(|it| *it == target || tactic.action == Action::CrashAll);
@@ -285,7 +298,14 @@ fn long_paused(timed: &TimedFault, at: Span) -> Option<NodeId> {
 }
 
 fn stops_servers(action: Action) -> bool {
-    matches!(action, Action::Crash | Action::CrashAll | Action::Cut | Action::CutBusiest)
+    matches!(
+        action,
+        Action::Crash
+            | Action::KillBeforeReply
+            | Action::CrashAll
+            | Action::Cut
+            | Action::CutBusiest
+    )
 }
 
 /// Ends the faults that give way to an action at `at`, and returns their indices.

@@ -25,6 +25,8 @@ pub(super) enum Action {
     AlignClients,
     /// Crashes the node.
     Crash,
+    /// Kills a server that has stalled between a change of a file and its next message.
+    KillBeforeReply,
     /// Crashes all nodes.
     CrashAll,
     /// Crashes the server that a paused client has last asked. The client then resumes.
@@ -58,6 +60,10 @@ pub(super) enum Trigger {
 const fn tactic(action: Action, trigger: Trigger, durations: [u64; 2]) -> Tactic {
     Tactic { action, trigger, durations }
 }
+
+/// Follows each list, but has an effect only in the runs that stall replies. A client that retries
+/// then repeats an update that has taken effect.
+pub(super) const LOST_REPLY: Tactic = tactic(Action::KillBeforeReply, Trigger::Every(150), [0, 0]);
 
 /// The tactics of consecutive runs. A list is used if the scenario allows its first fault.
 pub(super) const ROTATION: &[&[Tactic]] = {
