@@ -39,6 +39,11 @@ impl<'a> Given<'a> {
             known: &[],
         }
     }
+
+    /// Returns whether runs are costly, and the shrinker executes them just as `confirm` does.
+    fn reuses_runs(&self) -> bool {
+        self.scenario.runs_programs() && self.simulation == SimulationSetting::AsDeclared
+    }
 }
 
 /// A failure that is not yet finished.
@@ -53,6 +58,16 @@ pub(crate) struct Candidate {
     pub(super) origin: Option<Origin>,
     /// The kinds of fault that the simulation or the file allows.
     pub(super) extra_faults: ExtraFaults,
+}
+
+impl Candidate {
+    fn is_same_stall(&self, other: &Candidate) -> bool {
+        let (FailingRun::Stall(this), FailingRun::Stall(that)) = (&self.run, &other.run) else {
+            return false;
+        };
+        (self.nodes, this.seed, this.run, &this.plan)
+            == (other.nodes, that.seed, that.run, &that.plan)
+    }
 }
 
 #[derive(Clone)]
@@ -112,12 +127,14 @@ pub(crate) fn finish(
 
     // A long run that shows the bug is better than a short one that shows something else.
     let shrunk = effort.and_then(|effort| shrink(&original, given, effort, observer));
-    let confirmed = shrunk.and_then(|(shrunk, shrinking)| match confirm(shrunk, given, observer) {
-        Ok(shrunk) => Some((shrunk, shrinking)),
-        Err(refusal) => {
-            tracing::debug!(%refusal, "keeping the failure as it was found");
-            None
+    let confirmed = shrunk.and_then(|(shrunk, shrinking)| {
+        if given.reuses_runs() && shrunk.is_same_stall(&original) {
+            return Some((shrunk, shrinking));
         }
+        let confirmed = confirm(shrunk, given, observer).inspect_err(|refusal| {
+            tracing::debug!(%refusal, "keeping the failure as it was found");
+        });
+        Some((confirmed.ok()?, shrinking))
     });
     let (failure, shrinking) = confirmed
         .unwrap_or_else(|| (with_outlook(original, given, observer), Shrinking::default()));
@@ -166,10 +183,17 @@ fn shrink(
             let shrunk = candidate(scenario, FailingRun::Trace(trace), violation, minimality);
             (shrunk, Shrinking { tries, stages })
         }
-        FailingRun::Stall(Rerun { seed, run, plan, .. }) => {
-            let origin = Origin { seed: *seed, run: *run, plan: plan.clone() };
+        FailingRun::Stall(stall) => {
             let ShrunkRun { scenario, run, violation, minimality, tries, stages, .. } =
-                run::shrink(scenario, &origin, invariant, given.known, effort, observer).ok()?;
+                if given.reuses_runs() {
+                    let stall = Rerun { later: StallKind::Unknown, ..stall.clone() };
+                    let violation = facts.to_violation();
+                    run::shrink_confirmed(scenario, stall, violation, given.known, effort, observer)
+                } else {
+                    let Rerun { seed, run, plan, .. } = stall.clone();
+                    let origin = Origin { seed, run, plan };
+                    run::shrink(scenario, &origin, invariant, given.known, effort, observer).ok()?
+                };
             let shrunk = candidate(scenario, FailingRun::Stall(run), violation, minimality);
             (shrunk, Shrinking { tries, stages })
         }

@@ -52,6 +52,19 @@ pub(crate) fn shrink(
     else {
         return Err(format!("{} of seed {seed} does not break `{invariant}`", RunId::of(*run)));
     };
+    Ok(shrink_confirmed(scenario, run, violation, known, effort, observer))
+}
+
+/// Shrinks a run that is known to have this violation in `scenario`.
+pub(crate) fn shrink_confirmed(
+    scenario: &AnyScenario,
+    run: Rerun,
+    violation: Violation,
+    known: &[KnownViolation],
+    effort: Effort,
+    observer: &mut dyn Observer,
+) -> ShrunkRun {
+    let invariant = &violation.invariant.clone();
     let is_costly = scenario.runs_programs();
     let max_runs = if is_costly { effort.tries } else { effort.tries / 100 };
     let before = run.steps as usize;
@@ -82,7 +95,7 @@ pub(crate) fn shrink(
         let later = shrinker.observer.interrupt(Duration::ZERO).run(later);
         shrinker.failing.later = later.unwrap_or(StallKind::Unknown);
     }
-    Ok(ShrunkRun {
+    ShrunkRun {
         scenario: shrinker.scenario,
         run: shrinker.failing,
         violation: shrinker.violation,
@@ -90,7 +103,7 @@ pub(crate) fn shrink(
         before,
         tries: shrinker.tries,
         stages: shrinker.stages,
-    })
+    }
 }
 
 /// The number of other random streams with which each plan is tried.

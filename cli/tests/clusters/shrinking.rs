@@ -81,3 +81,14 @@ fn a_hold_is_shown_and_a_needless_one_is_removed() {
     let shrunk = needless.printed(run);
     assert!(shrunk.contains("violated") && !is_late(&shrunk), "{shrunk}");
 }
+
+#[test]
+fn a_crash_loop_is_reported_after_few_starts() {
+    let node = "[[nodes]]\nnames = ['n2']\ncommand = './register log bye'\nrestart = 'always'";
+    let project = Project::new(&[("[[clients]]", &format!("{node}\n[[clients]]"))]);
+    let mut run = project.command("run cluster.toml --runs 1 --threads 1 --shrink-tries 1");
+    let output = run.env("SPLITBRAIN_STRACE", "1").output_in_time().unwrap();
+    assert_eq!(output.status.code(), Some(exit::VIOLATED.into()));
+    let starts = String::from_utf8_lossy(&output.stderr).matches("exit_group").count();
+    assert!((1..1).contains(&starts), "{starts}");
+}

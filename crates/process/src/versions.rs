@@ -126,6 +126,11 @@ impl Model {
         self >= Model::V4
     }
 
+    /// Returns whether restarts also slow down after exits with 0, if the process sent no data.
+    pub fn slows_idle_restarts(self) -> bool {
+        self >= Model::V7
+    }
+
     /// Returns whether the file for events looks like a terminal, so that libraries flush each line.
     pub fn has_event_terminal(self) -> bool {
         self >= Model::V4

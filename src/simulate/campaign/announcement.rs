@@ -56,7 +56,10 @@ impl Announcement {
         let Some(Preview { render, .. }) = self.preview.filter(|it| it.shrinks || stalls) else {
             return;
         };
-        let timeline = || Some(render(scenario, &repeat_failure(runner, entry, violation)?));
+        let timeline = || {
+            let failure = repeat_failure(runner, entry, violation)?;
+            Some(render(scenario, runner.announced.get_or_init(|| failure)))
+        };
         if let Ok(Some(timeline)) = observer.interrupt(Duration::ZERO).run(timeline) {
             observer
                 .announce(&format!("{run} repeats; its timeline before shrinking:\n{timeline}"));

@@ -76,7 +76,12 @@ fn unrepeatable(run: u64, Violation { invariant, reason }: &Violation, why: &str
 /// Repeats a failing run to record it, and confirms the trace by a strict replay.
 fn record_and_confirm(runner: &Runner<'_>, entry: &Entry, failed: &Violation) -> Failure {
     let scenario = runner.prepared.scenario;
-    let (recorded, mut trace) = record(runner, entry, failed);
+    let is_same =
+        |it: &&Failure| (it.seed, it.run, &it.plan) == (entry.seed, entry.run, &entry.plan);
+    let (recorded, mut trace) = match runner.announced.get().filter(is_same) {
+        Some(announced) => (Some(announced.violation.clone()), announced.trace.clone()),
+        None => record(runner, entry, failed),
+    };
     let name = format!("{} of seed {}", entry.key().id, entry.seed);
     let nondeterministic =
         |reason: String| Violation { invariant: DETERMINISTIC.to_string(), reason };

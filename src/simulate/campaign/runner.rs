@@ -9,6 +9,7 @@ use crate::scenario::Violation;
 use crate::scenario::audit::KnownViolation;
 use crate::scenario::facts::TailRuns;
 use crate::simulate::campaign::Campaign;
+use crate::simulate::campaign::Failure;
 use crate::simulate::campaign::abandoned::AbandonedRound;
 use crate::simulate::campaign::corpus::Entry;
 use crate::simulate::campaign::determinism::run_twice;
@@ -83,6 +84,8 @@ pub(super) struct Runner<'a> {
     first: u64,
     /// Measured by the first run, so that a time limit can interrupt it.
     pub(super) fitted: OnceLock<Arc<FittedStrategies>>,
+    /// The failure that was recorded for its announcement, and need not be recorded again.
+    pub(super) announced: OnceLock<Failure>,
 }
 
 /// A requested run and the paced and tail runs that follow it, up to the first failure.
@@ -162,6 +165,7 @@ impl<'a> Runner<'a> {
             corpus,
             first,
             fitted: OnceLock::new(),
+            announced: OnceLock::new(),
         })
     }
 

@@ -34,7 +34,7 @@ use crate::settings::Settings;
 use crate::supervision::{Health, Task};
 use crate::timer::Timer;
 use crate::transport::Transport;
-use crate::wire::{Boot, Entry, ExitReason, GuestExit, Reply, Request, Stimulus};
+use crate::wire::{Boot, Effect, Entry, ExitReason, GuestExit, Reply, Request, Stimulus};
 use crate::{describe, exit};
 
 /// The period of acknowledgements, and the unit of retransmission timeouts.
@@ -300,6 +300,7 @@ impl Machine {
         };
         if self.is_timed && model.has_restart_backoff() {
             self.backoff.started = Some(self.now);
+            self.backoff.is_idle = model.slows_idle_restarts();
         }
         (self.may_stop, self.has_failed) = (false, false);
         self.sample_fault_rate(context);
@@ -533,6 +534,7 @@ impl Machine {
         self.history = Some(history);
         self.next_seed = None;
         self.now = self.now.max(self.clock.to_global(reply.now));
+        self.backoff.is_idle &= !reply.effects.iter().any(Effect::sends_data);
         context.summarize(&reply);
         self.record_failure(&reply, context);
         self.collect_lines(&reply, context);

@@ -18,6 +18,8 @@ const MIN_UPTIME: u64 = 1_000_000;
 #[derive(Default)]
 pub(super) struct Backoff {
     pub started: Option<u64>,
+    /// Whether the process has sent no data, so that even an exit with 0 counts as a failure.
+    pub is_idle: bool,
     failing_since: Option<u64>,
 }
 
@@ -26,7 +28,8 @@ impl Backoff {
     /// a node that has waited for another recovers soon after it.
     fn after_exit(&mut self, now: u64, has_failed: bool) -> Span {
         let is_early = self.started.is_some_and(|started| now < started + MIN_UPTIME);
-        self.failing_since = (has_failed && is_early).then(|| self.failing_since.unwrap_or(now));
+        self.failing_since =
+            ((has_failed || self.is_idle) && is_early).then(|| self.failing_since.unwrap_or(now));
         let failing_for = self.failing_since.map_or(0, |since| now.saturating_sub(since));
         MAX_BOOT_DELAY.max(Span::micros(failing_for / 8))
     }
