@@ -43,6 +43,8 @@ pub(crate) trait Programs: Sync {
     fn command(&self, program: &str) -> Command;
     /// Returns the name of the cluster in reports.
     fn label(&self) -> String;
+    /// Returns advice on the child programs that they have not found so far.
+    fn path_advice(&self) -> Vec<String>;
     /// Returns their settings, and the hashes of the files that they have read so far.
     fn record(&self) -> serde_json::Result<Value>;
     /// Describes each file that has changed since `record` was made.

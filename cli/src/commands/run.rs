@@ -156,6 +156,10 @@ impl Programs for Cluster {
         folder.map_or(name.clone(), |folder| format!("{}/{name}", folder.display()))
     }
 
+    fn path_advice(&self) -> Vec<String> {
+        Cluster::path_advice(self)
+    }
+
     fn record(&self) -> serde_json::Result<Value> {
         serde_json::to_value(Cluster::record(self))
     }

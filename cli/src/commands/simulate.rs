@@ -366,7 +366,11 @@ pub(super) fn save_and_format(
     let unserved = report.unserved.map_or(String::new(), |run| rerun(report.seed, run, None));
     let clocks = warnings::take_clamped_clocks(&mut facts);
     let clamped = clocks.iter().map(|clock| warnings::clamped_clock(model, request, clock));
-    let warnings = Vec::from_iter(clamped.chain(warnings::ignored_parameters(model, request)));
+    let mut warnings = Vec::from_iter(clamped.chain(warnings::ignored_parameters(model, request)));
+    // Programs also look for tools that they can do without.
+    if let Some(programs) = session.programs.filter(|_| !report.verdict.holds()) {
+        warnings.extend(programs.path_advice());
+    }
     let context = Context {
         runs,
         facts: &facts,

@@ -26,13 +26,14 @@ mod operation;
 mod resolve;
 mod scenario;
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use splitbrain::catalog::{AnyModel, Scenarios};
 use splitbrain::counterexample::{Counterexample, FileError, Header, read};
 use splitbrain::{Protocol, Scenario};
-use splitbrain_process::Process;
 use splitbrain_process::executable::Difference;
+use splitbrain_process::{Executable, Process};
 
 pub use assertion::Assertion;
 pub use nodes::{Event, Nodes};
@@ -118,6 +119,26 @@ impl Cluster {
     /// Returns what is valid in the file, but probably a mistake.
     pub fn warnings(&self) -> &[String] {
         &self.warnings
+    }
+
+    /// Returns advice on each program in the caller's `PATH` that hosts have not found so far.
+    pub fn path_advice(&self) -> Vec<String> {
+        let mut hosts = BTreeMap::<_, BTreeSet<_>>::new();
+        for node in &self.scenario.protocol.program.nodes {
+            let commands = [&node.executable, &node.lifecycle.prepare, &node.lifecycle.healthcheck];
+            for program in commands.into_iter().flatten().flat_map(Executable::missed_programs) {
+                hosts.entry(program).or_default().insert(node.name.as_str());
+            }
+        }
+        let advice = hosts.into_iter().map(|(program, hosts)| {
+            format!(
+                "{} did not find {}, because hosts do not inherit your PATH; add this line below \
+                 the `command` that needs it: env.PATH = \"{{env.PATH}}\"",
+                Vec::from_iter(hosts).join(", "),
+                program.display()
+            )
+        });
+        advice.collect()
     }
 
     /// Returns whether the cluster was loaded with the faults of its file.

@@ -238,8 +238,8 @@ pub(crate) struct Reply {
     pub failed_write: Option<String>,
     /// The call before which a thread has stalled, and for how many microseconds.
     pub stalled: Option<(String, u64)>,
-    /// The commands of the node, and the paths of the real files that they have opened in this step.
-    pub reads: Option<(Vec<registry::Id>, Vec<String>)>,
+    /// The commands of the node, and what they have looked for in this step.
+    pub reads: Option<(Vec<registry::Id>, registry::Lookups)>,
     /// The connections whose `connect` is in progress.
     pub connecting: Vec<Connection>,
     pub probe: Option<Probe>,

@@ -119,6 +119,15 @@ pub(super) fn resolve(command: &Command) -> Result<Launch> {
     })
 }
 
+/// Finds a program in the caller's `PATH`, unless it is in that of the command too.
+pub(super) fn only_in_callers_path(launch: &Launch, name: &str) -> Option<PathBuf> {
+    let find = |list: OsString| {
+        std::env::split_paths(&list).map(|folder| folder.join(name)).find(|it| is_executable(it))
+    };
+    let own = find(launch.environment.get("PATH")?.into());
+    find(std::env::var_os("PATH")?).filter(|_| own.is_none())
+}
+
 fn check_texts(Command { line, .. }: &Command) -> Result<()> {
     let mut texts = line.args.iter().chain(line.env.values()).chain(&line.current_dir);
     let bad_name = line.env.keys().find(|name| name.is_empty() || name.contains(['=', '\0']));

@@ -150,6 +150,13 @@ pub struct Executable {
     id: Uncompared<Option<registry::Id>>,
 }
 
+impl Executable {
+    /// Returns the programs in the caller's `PATH` that its nodes have looked for in vain so far.
+    pub fn missed_programs(&self) -> Vec<PathBuf> {
+        self.id.0.map(registry::missed_programs).unwrap_or_default()
+    }
+}
+
 impl Serialize for Executable {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         registry::note_serialized(self);

@@ -2,19 +2,30 @@
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
+use std::path::PathBuf;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use serde::Serialize;
+use splitbrain::data;
 
-use super::Executable;
 use super::launch::Launch;
+use super::{Executable, discovery};
 
 pub(crate) type Id = usize;
 
+/// What the nodes of a command have looked for on the real machine.
+#[data(Saved)]
+#[derive(Default)]
+pub(crate) struct Lookups {
+    /// The files that they have opened, by their paths in a node.
+    pub files: BTreeSet<String>,
+    /// The names that they have not found in `/usr/bin`.
+    pub missing_programs: BTreeSet<String>,
+}
+
 struct Resolved {
     launch: Launch,
-    /// The real files that its nodes have opened, by their paths in a node.
-    reads: BTreeSet<String>,
+    lookups: Lookups,
 }
 
 thread_local! {
@@ -30,16 +41,24 @@ fn registry() -> MutexGuard<'static, Vec<Resolved>> {
 pub(super) fn register(launch: Launch) -> Id {
     let mut registry = registry();
     let id = registry.len();
-    registry.push(Resolved { launch: Launch { id, ..launch }, reads: BTreeSet::new() });
+    registry.push(Resolved { launch: Launch { id, ..launch }, lookups: Lookups::default() });
     id
 }
 
-pub(crate) fn note_reads(id: Id, paths: Vec<String>) {
-    registry()[id].reads.extend(paths);
+pub(crate) fn note_reads(id: Id, new: Lookups) {
+    let lookups = &mut registry()[id].lookups;
+    lookups.files.extend(new.files);
+    lookups.missing_programs.extend(new.missing_programs);
 }
 
 pub(super) fn reads(id: Id) -> BTreeSet<String> {
-    registry()[id].reads.clone()
+    registry()[id].lookups.files.clone()
+}
+
+pub(super) fn missed_programs(id: Id) -> Vec<PathBuf> {
+    let Resolved { launch, lookups } = &registry()[id];
+    let names = lookups.missing_programs.iter();
+    names.filter_map(|name| discovery::only_in_callers_path(launch, name)).collect()
 }
 
 pub(super) fn note_serialized(executable: &Executable) {

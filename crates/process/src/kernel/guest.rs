@@ -195,12 +195,12 @@ impl Kernel {
 }
 
 impl Guest {
-    /// Completes the reason for an exit, and returns the real files that the step has opened.
+    /// Completes the reason for an exit, and returns what the step has looked for.
     pub(super) fn finish_step(
         &mut self,
         effects: &[Effect],
         end: &mut Option<ExitReason>,
-    ) -> Option<(Vec<registry::Id>, Vec<String>)> {
+    ) -> Option<(Vec<registry::Id>, registry::Lookups)> {
         if let Some(error) = self.stream_error.take() {
             *end = Some(ExitReason::Guest(GuestExit::Stream(error)));
         } else if let Some(ExitReason::Unsupported { what, .. }) = end {
@@ -209,6 +209,6 @@ impl Guest {
         self.log.extend(effects.iter().filter_map(Effect::log_line).map(String::from));
         self.log.drain(..self.log.len().saturating_sub(KEPT_LOG_LINES));
         let reads = self.overlay.finish_step();
-        (!reads.is_empty()).then(|| (self.ids.clone(), reads))
+        (reads != registry::Lookups::default()).then(|| (self.ids.clone(), reads))
     }
 }

@@ -180,7 +180,7 @@ impl Kernel {
                     return unsupported(format!("the real error {error} when it opens {path}"));
                 }
             };
-            self.guest().overlay.reads.insert(entry.path.clone());
+            self.guest().overlay.lookups.files.insert(entry.path.clone());
         }
         Ok(LowerFile { entry, real, offset: 0, names: Vec::new() })
     }

@@ -15,6 +15,7 @@ use crate::executable::FOLDER;
 use crate::executable::launch::{
     KERNEL_FOLDERS, Launch, Mounts, is_kernel_path, is_within, normalize,
 };
+use crate::executable::registry::Lookups;
 use crate::files::{Change, Inode, ROOT};
 use crate::kernel::descriptors::{Id, Object};
 use crate::kernel::{Kernel, Result, Stop, errno, unsupported};
@@ -70,8 +71,8 @@ pub(in crate::kernel) struct Overlay {
     generated: BTreeMap<String, Kind>,
     cache: BTreeMap<String, Option<Rc<Entry>>>,
     last_inode: u32,
-    /// The real files that this step has opened.
-    pub(super) reads: BTreeSet<String>,
+    /// What this step has looked for.
+    pub(super) lookups: Lookups,
     /// The real files that have had a shared mapping, by inode. A mapping keeps its file open.
     pub(super) shared: Vec<(u32, Weak<RealFile>)>,
     model: Model,
@@ -124,15 +125,15 @@ impl Overlay {
             generated,
             cache: BTreeMap::new(),
             last_inode: FIRST_INODE,
-            reads: BTreeSet::new(),
+            lookups: Lookups::default(),
             shared: Vec::new(),
             model,
         }
     }
 
-    /// Returns the real files that the step has opened.
-    pub fn finish_step(&mut self) -> Vec<String> {
-        std::mem::take(&mut self.reads).into_iter().collect()
+    /// Returns what the step has looked for.
+    pub fn finish_step(&mut self) -> Lookups {
+        std::mem::take(&mut self.lookups)
     }
 
     /// Looks up a path whose parent is a directory of the lower layer.
@@ -305,6 +306,10 @@ impl Kernel {
     }
 
     fn note_missing(&mut self, mut path: String) {
+        // Every unsuccessful search of the default `PATH` comes by this folder.
+        if let Some(name) = path.strip_prefix("/usr/bin/").filter(|name| !name.contains('/')) {
+            self.guest().overlay.lookups.missing_programs.insert(name.into());
+        }
         if self.has_kernel_files() && path.starts_with("/proc/") {
             path = path.replacen(
                 &format!("/proc/{}/", self.threads.current().process),
