@@ -297,5 +297,7 @@ pub mod engine {
     pub use crate::scenario::reason_format::{escape_controls, signed_reason};
     pub use crate::system::replay::{Replay, ReplayDivergence, replay, replay_all, walk};
     pub use crate::system::search_state::SearchState;
+    #[doc(hidden)]
+    pub use crate::util::words::invisible_character;
     pub use splitbrain_invariants::interrupt::Interrupt;
 }

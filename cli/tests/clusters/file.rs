@@ -17,6 +17,39 @@ fn a_node_gets_its_files_and_environment() {
 }
 
 #[test]
+fn a_child_program_that_is_only_in_the_users_path_gets_advice() {
+    const LINE: &str = r#"env.PATH = "{env.PATH}""#;
+    // Unlike `sh` and `env`, `find` is not known to run its arguments.
+    let command = "find . -maxdepth 0 -exec own-client request n1 ';'";
+    let project = Project::new(&[("./register request n1", command)]);
+    let tools = tempfile::tempdir().unwrap();
+    let run = || {
+        let mut command = project.command("run cluster.toml --runs 1 --no-shrink --json");
+        command.env("PATH", format!("{}:/usr/bin:/bin", tools.path().display()));
+        let output = command.output_in_time().unwrap();
+        serde_json::from_slice::<serde_json::Value>(&output.stdout).unwrap()
+    };
+    assert!(run()["warnings"].is_null());
+    std::fs::copy(project.path("register"), tools.path().join("own-client")).unwrap();
+    let report = run();
+    assert!(report["warnings"][0].as_str().is_some_and(|it| it.contains(LINE)), "{report}");
+    project.edit("cluster.toml", "[[clients]]", &format!("[[clients]]\n{LINE}"));
+    assert_eq!(run()["exit_code"], exit::HOLDS);
+}
+
+#[test]
+fn a_syntax_error_names_an_invisible_character() {
+    for line in ["a\u{a0}= 1", "a =\u{a0}1", "\u{a0}a = 1", "a = '1'\u{a0}", "a =\u{a0}'1'"] {
+        let project = Project::new(&[]);
+        std::fs::write(project.path("bad.toml"), line).unwrap();
+        for run in ["run bad.toml", "run cluster.toml --plan bad.toml"] {
+            let report = project.expect(exit::ERROR, run).to_string();
+            assert!(report.contains("U+00A0"), "{report}");
+        }
+    }
+}
+
+#[test]
 fn an_invalid_file_is_an_error() {
     for edit in [
         ("[faults]", "[fault]"),

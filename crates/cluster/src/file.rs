@@ -5,6 +5,7 @@ use std::num::NonZeroU32;
 
 use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
+use splitbrain::engine::invisible_character;
 use splitbrain::{Span, data};
 use splitbrain_histories::objects::Object;
 use splitbrain_process::FileSystem;
@@ -309,10 +310,13 @@ impl From<Duration> for String {
 impl ClusterFile {
     pub fn parse(text: &str) -> Result<ClusterFile, String> {
         // Multi-line strings become commands and configuration files.
-        let mut file: ClusterFile =
-            toml::from_str(&text.replace("\r\n", "\n")).map_err(|error| {
-                compose::advice(text).unwrap_or_else(|| error.to_string().trim_end().into())
-            })?;
+        let text = &text.replace("\r\n", "\n");
+        let mut file: ClusterFile = toml::from_str(text).map_err(|error| {
+            let hint = error.span().map(|span| invisible_character(text, span.start));
+            compose::advice(text).unwrap_or_else(|| {
+                format!("{}{}", error.to_string().trim_end(), hint.unwrap_or_default())
+            })
+        })?;
         compose::refuse_escaped_dollars(&file)?;
         file.validate_hosts()?;
         file.validate_services()?;

@@ -408,9 +408,15 @@ fn value_of(
     is_debug: &mut bool,
 ) -> Result<(Json, String), String> {
     let payload = verb.and_then(|verb| rest.remove(verb.name())).unwrap_or_default();
-    let payload = parse_embedded(payload, "", is_debug);
-    let kind = fields::kind(&payload).to_string();
+    let mut payload = parse_embedded(payload, "", is_debug);
     let lifecycle = ["start", "crash", "restart", "wipe"];
+    if verb == Some(Verb::Lifecycle)
+        && let Some(word) = payload.as_str().map(normalize)
+        && lifecycle.contains(&word.as_str())
+    {
+        payload = word.into();
+    }
+    let kind = fields::kind(&payload).to_string();
     if verb == Some(Verb::Lifecycle)
         && !payload.as_str().is_some_and(|word| lifecycle.contains(&word))
     {

@@ -16,6 +16,7 @@ use crate::simulate::plan::validate::{PlanError, PlanPart, max_clients};
 use crate::simulate::plan::workload::Workload;
 use crate::simulate::plan::{ClockError, Fault, Plan, TimedFault, spans};
 use crate::util::lists::SharedSort;
+use crate::util::words::invisible_character;
 
 /// A plan as it is written. Omitted fields default to [`Plan::fault_free`].
 #[derive(Deserialize)]
@@ -146,8 +147,10 @@ impl ParsedPlan {
                 why.trim_end().replace('\n', ", ")
             ),
         };
-        let mut json =
-            Json::from_toml(text, names).map_err(|(line, error)| invalid(line, error.message()))?;
+        let mut json = Json::from_toml(text, names).map_err(|(line, error)| {
+            let hint = error.span().map(|span| invisible_character(text, span.start));
+            invalid(line, &format!("{}{}", error.message(), hint.unwrap_or_default()))
+        })?;
         if let Some((line, name)) = json.unknown_node.take() {
             let why = format!("there is no node `{name}`; choose one of: {}", names.join(", "));
             return Err(PlanError { line: Some(line), why });

@@ -57,6 +57,7 @@ fn a_text_of_digits_is_a_whole_input() {
 fn a_node_starts_with_the_clock_of_its_first_line() {
     let start = |started| format!(r#"{{"life":"start","clock":5,"state":{{"begun":{started}}}}}"#);
     validate(&[&start(5), r#"{"life":"restart"}"#]).assert_conforms();
+    validate(&[&start(5).replace("start", "START"), r#"{"life":"Restart"}"#]).assert_conforms();
     validate(&[&start(0), r#"{"life":"restart"}"#]).assert_does_not_conform();
 }
 
