@@ -25,17 +25,12 @@ pub(crate) fn input_name(path: &Path) -> String {
 
 /// Reads a file, and returns its name for messages and its text.
 pub(crate) fn read_input(path: &Path) -> Result<(String, String), CliError> {
-    if is_stdio(path) { read_stdin(decoded, "a file") } else { Ok((input_name(path), read(path)?)) }
-}
-
-/// Reads standard input, and returns its name for messages and its text.
-pub(crate) fn read_stdin(
-    text: fn(Vec<u8>) -> io::Result<String>,
-    expected: &str,
-) -> Result<(String, String), CliError> {
+    if !is_stdio(path) {
+        return Ok((input_name(path), read(path)?));
+    }
     let mut bytes = Vec::new();
-    let read = io::stdin().read_to_end(&mut bytes).and_then(|_| text(bytes));
-    let text = read.map_err(|error| stdin_error(&error, expected))?;
+    let read = io::stdin().read_to_end(&mut bytes).and_then(|_| decoded(bytes));
+    let text = read.map_err(|error| stdin_error(&error, "a file"))?;
     Ok((STANDARD_INPUT.to_string(), text))
 }
 

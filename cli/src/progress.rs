@@ -100,7 +100,7 @@ pub fn cpu_time() -> f64 {
 }
 
 /// Names the flag of a limit. `is_default_memory` is set if the user gave no `--memory`.
-fn describe_limit(limit: LimitReached, is_default_memory: bool) -> String {
+pub(crate) fn describe_limit(limit: LimitReached, is_default_memory: bool) -> String {
     match limit {
         LimitReached::Cancelled => "interrupted by Ctrl-C or SIGTERM".to_string(),
         LimitReached::Time(time) => format!("out of time (--time {})", format_duration(time)),

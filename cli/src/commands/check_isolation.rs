@@ -6,7 +6,8 @@ use splitbrain_histories::record::Records;
 use splitbrain_histories::transactions::{Finding, Transactions};
 
 use super::CheckOutput;
-use super::linearize::{Limits, initial, read_history, report_incomplete_read};
+use super::history_file::read_history;
+use super::linearize::{Limits, initial, report_incomplete_read};
 use crate::arguments::CheckIsolation;
 use crate::print::isolation::IsolationReport;
 use crate::print::{Page, count};
@@ -18,9 +19,12 @@ pub(super) fn check_isolation(
     session: &mut Session<'_>,
     flags: &CheckIsolation,
 ) -> Result<u8, CliError> {
-    let (name, text) = read_history(&flags.history)?;
-    let to_error = |error: ParseError| CliError(format!("{name}: {error}"));
     let level = Isolation::from(flags.level);
+    let (name, text) = match read_history(&flags.history, &flags.resources)? {
+        (name, Ok(text)) => (name, text),
+        (name, Err(limit)) => return report_incomplete_read(session, &name, level.words(), &limit),
+    };
+    let to_error = |error: ParseError| CliError(format!("{name}: {error}"));
     let initial = initial(flags.initial.as_deref())?;
     let mut limits =
         Limits::new(Watcher::new("check-isolation", &flags.resources, session.progress)?, "step");

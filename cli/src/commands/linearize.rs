@@ -1,17 +1,15 @@
 //! `linearize`: checks a recorded history for linearizability.
 
-use std::io::{self, Read};
-use std::path::Path;
+use std::hint::black_box;
 
-use flate2::read::MultiGzDecoder;
-use splitbrain::counterexample::{FileError, decoded};
+use splitbrain::testing::memory::resident;
 use splitbrain::{Evidence, Omission};
 use splitbrain_histories::objects::{Options, check_owned};
 use splitbrain_histories::{Datum, value};
 
 use super::CheckOutput;
+use super::history_file::read_history;
 use crate::arguments::Linearize;
-use crate::files::{is_stdio, read_stdin};
 use crate::print::linearize::{heading, report};
 use crate::print::{Page, count};
 use crate::progress::Watcher;
@@ -19,7 +17,12 @@ use crate::session::{CliError, Session};
 
 /// Checks a history and prints the verdict.
 pub(super) fn linearize(session: &mut Session<'_>, flags: &Linearize) -> Result<u8, CliError> {
-    let (name, text) = read_history(&flags.history)?;
+    let (name, text) = match read_history(&flags.history, &flags.resources)? {
+        (name, Ok(text)) => (name, text),
+        (name, Err(limit)) => {
+            return report_incomplete_read(session, &name, "linearizable", &limit);
+        }
+    };
     let mut options = Options::default();
     options.object = flags.object;
     options.initial = initial(flags.initial.as_deref())?;
@@ -47,18 +50,31 @@ pub(super) fn linearize(session: &mut Session<'_>, flags: &Linearize) -> Result<
     CheckOutput { page, value, code, save_error: None }.print(session)
 }
 
+/// The number of calls of [`Limits::allow`] after which it checks that memory can still be allocated.
+const PROBE_PERIOD: u64 = 4096;
+
 /// Applies `--time` and `--memory` to all phases of a check. A limit that was reached stays reached.
 pub(super) struct Limits {
     watcher: Watcher,
     /// What the search counts.
     unit: &'static str,
     count: u64,
+    calls: u64,
+    /// The resident memory at the start, in bytes.
+    initial_memory: u64,
     reached: Option<String>,
 }
 
 impl Limits {
     pub(super) fn new(watcher: Watcher, unit: &'static str) -> Limits {
-        Limits { watcher, unit, count: 0, reached: None }
+        Limits {
+            watcher,
+            unit,
+            count: 0,
+            calls: 0,
+            initial_memory: resident().unwrap_or(0),
+            reached: None,
+        }
     }
 
     /// Returns whether the check may continue. `count` is `None` outside the search.
@@ -67,7 +83,19 @@ impl Limits {
         if self.reached.is_none() {
             self.reached = self.watcher.report_count(self.count, self.unit);
         }
+        self.calls += 1;
+        if self.reached.is_none() && self.calls.is_multiple_of(PROBE_PERIOD) && !self.can_grow() {
+            self.reached =
+                Some("out of memory (the system allows no more; see `ulimit -a`)".into());
+        }
         self.reached.is_none()
+    }
+
+    /// Returns whether the data of the check could double, as a list does at once. A failed allocation
+    /// would abort the process before the watcher sees it.
+    fn can_grow(&self) -> bool {
+        let used = resident().unwrap_or(0).saturating_sub(self.initial_memory);
+        black_box(&mut Vec::<u8>::new()).try_reserve_exact(used as usize).is_ok()
     }
 
     /// Clears the progress line, and returns the limit that was reached.
@@ -99,57 +127,4 @@ pub(super) fn initial(text: Option<&str>) -> Result<Option<Datum>, CliError> {
     text.map(value).transpose().map_err(|error| {
         CliError(format!("--initial: {error}; write one value, such as 0 or \"a\""))
     })
-}
-
-/// The names of the history files in a Jepsen test directory.
-const HISTORY_FILES: [&str; 4] = ["history.edn", "history.edn.gz", "history.txt", "history.txt.gz"];
-
-/// Reads a history, and returns the name of its file and its text.
-pub(super) fn read_history(path: &Path) -> Result<(String, String), CliError> {
-    if is_stdio(path) {
-        return read_stdin(text, "a history");
-    }
-    let file = if path.is_dir() {
-        let found = HISTORY_FILES.iter().map(|name| path.join(name)).find(|file| file.is_file());
-        found.ok_or_else(|| {
-            CliError(format!(
-                "{} is a folder without history.edn and history.txt; name the folder of one \
-                     test, such as store/latest, or a file",
-                path.display()
-            ))
-        })?
-    } else {
-        path.to_path_buf()
-    };
-    match std::fs::read(&file).and_then(text) {
-        Ok(text) => Ok((file.display().to_string(), text)),
-        Err(source) => Err(FileError::Unreadable { path: file, source }.into()),
-    }
-}
-
-/// Decodes a file, decompressing it first if it is gzipped.
-fn text(bytes: Vec<u8>) -> io::Result<String> {
-    if !bytes.starts_with(&[0x1F, 0x8B]) {
-        return decoded(latin1_to_utf8(bytes));
-    }
-    let mut unpacked = Vec::new();
-    MultiGzDecoder::new(bytes.as_slice()).read_to_end(&mut unpacked).map_err(|error| {
-        let message = format!("it is an incomplete gzip file ({error}); copy it again");
-        io::Error::new(io::ErrorKind::InvalidData, message)
-    })?;
-    decoded(latin1_to_utf8(unpacked))
-}
-
-/// Reads bytes that are not UTF-8 as Latin-1, because Java on Windows logs in a legacy encoding. A
-/// replacement character would make different values equal. UTF-16 and binary files are unchanged.
-fn latin1_to_utf8(bytes: Vec<u8>) -> Vec<u8> {
-    if str::from_utf8(&bytes).is_ok() || bytes.contains(&0) {
-        return bytes;
-    }
-    let mut text = String::with_capacity(bytes.len());
-    for chunk in bytes.utf8_chunks() {
-        text.push_str(chunk.valid());
-        text.extend(chunk.invalid().iter().copied().map(char::from));
-    }
-    text.into_bytes()
 }

@@ -11,6 +11,8 @@ mod corpus;
 mod explain;
 mod explore;
 mod gen_tests;
+#[cfg(feature = "histories")]
+mod history_file;
 #[cfg(feature = "dev-tools")]
 mod hits;
 #[cfg(feature = "histories")]

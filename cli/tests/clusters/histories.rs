@@ -3,6 +3,7 @@
 use std::fs;
 
 use serde_json::json;
+use test_support::deadline::TimedCommand;
 
 use super::{Project, exit};
 
@@ -39,4 +40,24 @@ fn a_counter_is_checked_after_an_outage() {
 fn a_run_may_have_thousands_of_operations() {
     let operations = (1..=1_100).flat_map(|total| [("ok", "add", 1), ("ok", "read", total)]);
     counter(operations).expect(exit::HOLDS, RUN);
+}
+
+#[test]
+fn a_history_that_does_not_fit_in_memory_is_refused() {
+    let project = Project::new(&[]);
+    let event = "{:process 0 :type :invoke :f :read}\n";
+    std::fs::write(project.path("history"), event.repeat(100_000)).unwrap();
+    let [limited, endless] = ["ulimit -d 30000;", "ulimit -d 500000; yes |"];
+    for (start, arguments) in [
+        // In an optimised build, the events also outgrow the default limit between two polls.
+        (limited, "linearize history --memory 1G"),
+        (limited, "check-isolation history --memory 1G"),
+        (endless, "linearize - --memory 1M"),
+    ] {
+        let script = format!(r#"{start} "$0" {arguments}"#);
+        let mut shell = std::process::Command::new("sh");
+        shell.args(["-c", &script, env!("CARGO_BIN_EXE_splitbrain")]).current_dir(&project.0);
+        let output = shell.output_in_time().unwrap();
+        assert_eq!(output.status.code(), Some(exit::INCONCLUSIVE.into()), "{script}: {output:?}");
+    }
 }
