@@ -182,6 +182,19 @@ impl<T: ?Sized> RwLock<T> {
     pub fn try_write_owned(self: Arc<Self>) -> Result<OwnedRwLockWriteGuard<T>, TryLockError> {
         self.into_tokio().try_write_owned()
     }
+
+    /// Blocks the thread until it has shared access.
+    #[track_caller]
+    pub fn blocking_read_owned(self: Arc<Self>) -> OwnedRwLockReadGuard<T> {
+        // Older versions of tokio lack this method and the next.
+        crate::parker::block_on(self.into_tokio().read_owned())
+    }
+
+    /// Blocks the thread until it has exclusive access.
+    #[track_caller]
+    pub fn blocking_write_owned(self: Arc<Self>) -> OwnedRwLockWriteGuard<T> {
+        crate::parker::block_on(self.into_tokio().write_owned())
+    }
 }
 
 /// [`tokio::sync::Semaphore`](real::Semaphore), before which a task can be preempted.

@@ -97,6 +97,11 @@ impl Interval {
         self.missed = behavior;
     }
 
+    /// Returns when the next tick is due.
+    pub fn deadline(&self) -> Instant {
+        self.next.deadline()
+    }
+
     /// Returns the period.
     pub fn period(&self) -> Duration {
         self.period

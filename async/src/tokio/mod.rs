@@ -39,7 +39,7 @@ pub fn first_of(branches: usize) -> usize {
 pub fn starts_of(branches: usize) -> impl FnMut() -> u32 {
     // The first scheduler picked before the branches were evaluated.
     let is_v1 = current_node().is_some_and(|node| node.inner().schedule.is_v1());
-    let mut first = is_v1.then(|| first_of(branches) as u32);
+    let mut first = (is_v1 && branches > 0).then(|| first_of(branches) as u32);
     move || match (first, current_node()) {
         (Some(first), Some(node)) => node.inner().schedule.repoll_branch(first, branches as u32),
         _ => *first.insert(first_of(branches) as u32),
@@ -53,6 +53,9 @@ macro_rules! select {
     (else => $else:expr $(,)?) => { $else };
     // `else` is not a pattern, so it is matched first.
     (@count $(else => $else:expr $(,)?)?) => { 0 };
+    (@count #[cfg($($condition:tt)*)] $($rest:tt)*) => {
+        $crate::select!(@count $($rest)*) - usize::from(!::core::cfg!($($condition)*))
+    };
     (@count $p:pat = $f:expr $(, if $c:expr)? => $h:block, $($rest:tt)*) => {
         1 + $crate::select!(@count $($rest)*)
     };
@@ -67,7 +70,8 @@ macro_rules! select {
     };
     // tokio's own entry point calls this internal rule, with its own generator for `start`.
     ($($branches:tt)+) => {{
-        let mut start = $crate::tokio::starts_of($crate::select!(@count $($branches)+));
-        $crate::its::select!(@{ start = start(); () } $($branches)+)
+        // `cfg` may remove every branch.
+        let mut _start = $crate::tokio::starts_of($crate::select!(@count $($branches)+));
+        $crate::its::select!(@{ start = _start(); () } $($branches)+)
     }};
 }

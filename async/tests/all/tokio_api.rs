@@ -27,6 +27,31 @@ fn a_select_takes_handlers_with_and_without_braces() {
 }
 
 #[test]
+fn the_additions_of_tokio_1_55_work() {
+    use splitbrain_async::tokio::time::{Duration, Instant, interval_at};
+
+    // A whole `select!` with these branches would not compile with older versions.
+    let branches = select! { @count
+        #[cfg(not(test))] _ = a => {}
+        _ = b => 1,
+        #[cfg(test)] _ = c, if d => 2,
+        else => 3
+    };
+    assert_eq!(branches, 2);
+
+    let lock = std::sync::Arc::new(splitbrain_async::sync::RwLock::new(1));
+    *lock.clone().blocking_write_owned() += 1;
+    assert_eq!(*lock.blocking_read_owned(), 2);
+
+    tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap().block_on(async {
+        let (start, period) = (Instant::now(), Duration::from_secs(9));
+        let mut interval = interval_at(start, period);
+        assert_eq!(interval.deadline(), interval.tick().await);
+        assert_eq!(interval.deadline(), start + period);
+    });
+}
+
+#[test]
 fn instants_before_the_start_of_the_clock_exist() {
     use splitbrain_async::tokio::time::{Duration, Instant};
     let now = Instant::now();
