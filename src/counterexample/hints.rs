@@ -4,7 +4,7 @@ use super::{Counterexample, FoundBy};
 use crate::protocol::panic_site::recording;
 use crate::protocol::{Act, ClientId, Protocol};
 use crate::scenario::reason_format::is_panic;
-use crate::scenario::{InvariantKind, Scenario};
+use crate::scenario::{DETERMINISTIC, InvariantKind, Scenario};
 use crate::system::Replay;
 use crate::system::replay::replay_all;
 use crate::util::shape::simplified_debug;
@@ -14,6 +14,7 @@ impl<P: Protocol> Counterexample<P> {
     /// panic.
     pub(crate) fn hint(&self, scenario: &Scenario<P>) -> Option<String> {
         let hint = self.repeats_inputs(scenario).or_else(|| self.waits_for_timers(scenario));
+        let hint = self.unseeded_randomness(scenario).or(hint);
         match (
             hint.or_else(|| self.discards_messages(scenario)),
             self.panic_site(scenario, &self.reason),
@@ -35,8 +36,18 @@ impl<P: Protocol> Counterexample<P> {
         // The monitor of another invariant may have panicked too.
         let site = panics.iter().rfind(|site| violation.reason.contains(&site.message))?;
         // An async service has the location in its reason.
-        let is_async = scenario.protocol.runtime().scheduled_like(&scenario.protocol).is_some();
-        (site.has_backtrace() || !is_async && !site.is_in_engine()).then(|| site.to_string())
+        (site.has_backtrace() || !is_async(scenario) && !site.is_in_engine())
+            .then(|| site.to_string())
+    }
+
+    /// Returns a hint at the random choices that an async service may make without knowing it.
+    fn unseeded_randomness(&self, scenario: &Scenario<P>) -> Option<String> {
+        (self.invariant == DETERMINISTIC && is_async(scenario)).then(|| {
+            "tokio makes random choices too: create each `watch` channel with \
+             `splitbrain_async::tokio::sync::watch::channel`, not with `Sender::new` or \
+             `Sender::default`, and use `splitbrain_async::tokio::select!`"
+                .to_string()
+        })
     }
 
     /// Returns a note if the timed run of `converges` starts by losing messages, which no step
@@ -104,4 +115,9 @@ impl<P: Protocol> Counterexample<P> {
              only once, turn that off ({setting})"
         ))
     }
+}
+
+fn is_async<P: Protocol>(scenario: &Scenario<P>) -> bool {
+    !scenario.runs_programs()
+        && scenario.protocol.runtime().scheduled_like(&scenario.protocol).is_some()
 }

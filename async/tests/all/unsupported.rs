@@ -8,8 +8,11 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
 use futures::future::ready;
+use futures::stream::FuturesUnordered;
+use splitbrain::report::CounterexampleReport;
 use splitbrain::settings::{DETERMINISTIC, NO_PANIC};
 use splitbrain::{NodeId, Nothing, Verdict, data};
+use splitbrain_async::tokio::sync::watch;
 use splitbrain_async::{Async, Net, Service};
 use test_support::golden::pin;
 use tokio_stream::StreamExt;
@@ -19,6 +22,8 @@ enum Uses {
     Nothing,
     HashMapLookups,
     SeveralWatchers,
+    WatchSender,
+    WatchChannel,
     HashMapOrder,
     RandomNumber,
     RealClock,
@@ -65,6 +70,8 @@ impl Service for Uses {
                 Uses::Nothing => 0,
                 Uses::HashMapLookups => HashMap::from([(1, 2), (3, 4)])[&3],
                 Uses::SeveralWatchers => changed.send(count).map_or(0, |()| 0),
+                Uses::WatchSender => wake_order(watch::Sender::new(false)).await,
+                Uses::WatchChannel => wake_order(watch::channel(false).0).await,
                 Uses::HashMapOrder => {
                     HashSet::<u64>::from_iter(0..16).into_iter().fold(0, |order, n| order << 4 | n)
                 }
@@ -128,6 +135,25 @@ impl Service for Uses {
             }
         }
     }
+}
+
+/// Returns the order in which the receivers within one task are woken.
+async fn wake_order(sender: watch::Sender<bool>) -> u64 {
+    let waits = FuturesUnordered::from_iter((0..16).map(|n| {
+        let mut receiver = sender.subscribe();
+        async move { receiver.wait_for(|it| *it).await.map_or(0, |_| n) }
+    }));
+    splitbrain_async::tokio::spawn(async move { sender.send(true) });
+    waits.fold(0, |order, n| order << 4 | n).await
+}
+
+#[test]
+fn the_report_on_an_unseeded_watch_names_the_remedy() {
+    let scenario = Async::scenario("unsupported", Uses::WatchSender, 2);
+    let checked = scenario.explore();
+    let report = CounterexampleReport::of(&scenario, checked.assert_violates(DETERMINISTIC));
+    pin(&report.hint.expect("a hint"));
+    Async::scenario("unsupported", Uses::WatchChannel, 2).explore().assert_holds();
 }
 
 #[test]
