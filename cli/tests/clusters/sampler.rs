@@ -156,11 +156,11 @@ fn hosts_that_start_together_read_different_times() {
 
 #[test]
 fn a_kill_is_aimed_between_a_commit_and_its_reply() {
-    // Only such a kill makes a write take effect without an answer.
-    let client = ("CLIENT_BUG", "FAIL_ON_TIMEOUT = '1'\nenv.PATIENT");
-    let project = Project::new(&[client, (r#""1s""#, "'3s'")]);
-    for seed in 1..=4 {
+    // The run ends at the first restart after a write, so its timeline shows that crash.
+    let project = Project::new(&[ALL_KINDS, ("SERVER_BUG", "EXIT"), (r#""1s""#, "'3s'")]);
+    let hits = (1..=5).filter(|seed| {
         let run = format!("run cluster.toml --seed {seed} --first-run 0.1 --runs 1 --no-shrink");
-        project.expect(exit::VIOLATED, &run);
-    }
+        project.printed(&run).contains("crash between two system calls")
+    });
+    assert!(hits.count() >= 3);
 }

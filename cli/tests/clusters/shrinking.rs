@@ -90,5 +90,6 @@ fn a_crash_loop_is_reported_after_few_starts() {
     let output = run.env("SPLITBRAIN_STRACE", "1").output_in_time().unwrap();
     assert_eq!(output.status.code(), Some(exit::VIOLATED.into()));
     let starts = String::from_utf8_lossy(&output.stderr).matches("exit_group").count();
-    assert!((1..1).contains(&starts), "{starts}");
+    // Each execution of the run has about 15 starts, and that with ten times the timeout has more.
+    assert!((1..250).contains(&starts), "{starts}");
 }

@@ -4,7 +4,7 @@
 //! Paths are resolved here, one name at a time. The real kernel gets only paths within a mount,
 //! without `..` and without links, so neither leads out.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::rc::{Rc, Weak};
 
 use libc::*;
