@@ -14,11 +14,8 @@ impl<P: Protocol> Counterexample<P> {
     /// Returns a hint if the scenario, and not the protocol, may be the cause, and the location of a
     /// panic.
     pub(crate) fn hint(&self, scenario: &Scenario<P>) -> Option<String> {
-        if self.invariant == DETERMINISTIC
-            && scenario.is_model()
-            && scenario.protocol.as_transitions().is_none()
-        {
-            return Some(REMEDY.to_string());
+        if let Some(remedy) = self.makes_deterministic(scenario) {
+            return Some(remedy.to_string());
         }
         let hint = self.repeats_inputs(scenario).or_else(|| self.waits_for_timers(scenario));
         match (
@@ -42,8 +39,23 @@ impl<P: Protocol> Counterexample<P> {
         // The monitor of another invariant may have panicked too.
         let site = panics.iter().rfind(|site| violation.reason.contains(&site.message))?;
         // An async service has the location in its reason.
-        let is_async = scenario.protocol.runtime().scheduled_like(&scenario.protocol).is_some();
-        (site.has_backtrace() || !is_async && !site.is_in_engine()).then(|| site.to_string())
+        (site.has_backtrace() || !is_async(scenario) && !site.is_in_engine())
+            .then(|| site.to_string())
+    }
+
+    /// Returns the remedy for a violation of `deterministic`.
+    fn makes_deterministic(&self, scenario: &Scenario<P>) -> Option<&'static str> {
+        if self.invariant != DETERMINISTIC {
+            None
+        } else if is_async(scenario) {
+            Some(
+                "tokio makes random choices too: create each `watch` channel with \
+                 `splitbrain_async::tokio::sync::watch::channel`, not with `Sender::new` or \
+                 `Sender::default`, and use `splitbrain_async::tokio::select!`",
+            )
+        } else {
+            (scenario.is_model() && scenario.protocol.as_transitions().is_none()).then_some(REMEDY)
+        }
     }
 
     /// Returns a note if the timed run of `converges` starts by losing messages, which no step
@@ -111,4 +123,9 @@ impl<P: Protocol> Counterexample<P> {
              only once, turn that off ({setting})"
         ))
     }
+}
+
+fn is_async<P: Protocol>(scenario: &Scenario<P>) -> bool {
+    !scenario.runs_programs()
+        && scenario.protocol.runtime().scheduled_like(&scenario.protocol).is_some()
 }

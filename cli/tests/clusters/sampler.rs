@@ -153,3 +153,14 @@ fn hosts_that_start_together_read_different_times() {
     let times = logs.split_whitespace().filter(|word| word.starts_with("time=1"));
     assert_eq!(BTreeSet::from_iter(times).len(), 3, "{logs}");
 }
+
+#[test]
+fn a_kill_is_aimed_between_a_commit_and_its_reply() {
+    // The run ends at the first restart after a write, so its timeline shows that crash.
+    let project = Project::new(&[ALL_KINDS, ("SERVER_BUG", "EXIT"), (r#""1s""#, "'3s'")]);
+    let hits = (1..=5).filter(|seed| {
+        let run = format!("run cluster.toml --seed {seed} --first-run 0.1 --runs 1 --no-shrink");
+        project.printed(&run).contains("crash between two system calls")
+    });
+    assert!(hits.count() >= 3);
+}

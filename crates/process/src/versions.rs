@@ -23,13 +23,16 @@ pub enum Model {
     /// A thread that wakes another runs on until its next system call, and a lookup of `localhost`
     /// gives one address.
     V5,
-    /// The latest version.
+    /// Any thread takes a signal for its process, no kill is aimed at a reply, and only failures
+    /// slow down restarts.
     V6,
+    /// The latest version.
+    V7,
 }
 
 impl Model {
     /// The version of new runs.
-    pub const LATEST: Model = Model::V6;
+    pub const LATEST: Model = Model::V7;
 
     /// Returns what distinguishes the campaigns of this version from those of others.
     pub fn fingerprint_salt(self) -> u64 {
@@ -121,6 +124,11 @@ impl Model {
     /// Returns whether a process that keeps failing is restarted less and less often.
     pub fn has_restart_backoff(self) -> bool {
         self >= Model::V4
+    }
+
+    /// Returns whether restarts also slow down after exits with 0, if the process sent no data.
+    pub fn slows_idle_restarts(self) -> bool {
+        self >= Model::V7
     }
 
     /// Returns whether the file for events looks like a terminal, so that libraries flush each line.
@@ -331,6 +339,11 @@ impl Model {
         self >= Model::V3
     }
 
+    /// Returns whether a signal for a process is reserved for the thread that Linux prefers.
+    pub fn routes_signals(self) -> bool {
+        self >= Model::V7
+    }
+
     /// Returns whether priorities, affinities, capabilities and the settings of `prctl` are kept.
     pub fn has_task_settings(self) -> bool {
         self >= Model::V3
@@ -355,6 +368,11 @@ impl Model {
     /// and derives the seeds of shared starts from its own.
     pub fn is_paced_by_effects(self) -> bool {
         self >= Model::V3
+    }
+
+    /// Returns whether a simulation can stall a server between a change of a file and its reply.
+    pub fn stalls_replies(self) -> bool {
+        self >= Model::V7
     }
 
     /// Returns whether the crash of a child process fails its node.
