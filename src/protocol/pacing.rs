@@ -11,6 +11,9 @@ pub struct Pacing {
     pub step: StepSummary,
     /// The stall that each node has yet to pass to its process.
     pub stalls: Vec<Option<ThreadStall>>,
+    /// Whether a server stalls before its first message after a change of a file. A commit and its
+    /// reply are often in one step, and a fault can only follow a step.
+    pub stalls_replies: bool,
     /// The number of threads that have stalled.
     pub stalled: u64,
     /// The duration of the crash from which a node restarts.
@@ -34,6 +37,8 @@ pub struct StepSummary {
     pub sends: Vec<(NodeId, Shape)>,
     /// Whether it has changed a file.
     pub has_written: bool,
+    /// Whether it has stalled between such a change and its next message.
+    pub withholds_reply: bool,
     /// Whether an operation has succeeded.
     pub has_succeeded: bool,
     /// Whether that operation is known to be an update.

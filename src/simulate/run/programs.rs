@@ -11,7 +11,6 @@ use crate::simulate::plan::failover::Failover;
 use crate::simulate::plan::nemesis::Nemesis;
 use crate::simulate::plan::program_fault::ProgramFault;
 use crate::simulate::plan::{Fault, Plan};
-use crate::simulate::run::replies::ReplyStalls;
 use crate::simulate::run::{PreparedScenario, Run};
 use crate::system::untyped::AnyScenario;
 use crate::system::untyped::numbered_cluster::{Cluster, RecordLevel};
@@ -27,7 +26,6 @@ pub(super) struct Programs<'a> {
     backoff: Span,
     /// Whether the final check starts without waiting for that time.
     is_prompt: bool,
-    replies: ReplyStalls,
     holds: Vec<Hold>,
     /// The number of holds that have delayed data.
     held: u64,
@@ -71,7 +69,6 @@ impl Programs<'_> {
             source: None,
             backoff: Span::ZERO,
             is_prompt: false,
-            replies: ReplyStalls::default(),
             holds: Vec::new(),
             held: 0,
             salt: profile.fingerprint_salt,
@@ -116,7 +113,6 @@ impl Run<'_> {
             ProgramFault::Stall { node, call } => {
                 let stall = ThreadStall { call: call.get(), until };
                 self.cluster.pacing().stalls[node.index()] = Some(stall);
-                programs.replies.cancel(node);
             }
         }
     }
@@ -198,21 +194,18 @@ impl Run<'_> {
     /// run, they begin a microsecond later, so that the recorded plan gives the same run.
     #[cold]
     pub(super) fn consult_nemesis(&mut self, me: NodeId) {
-        let step = std::mem::take(&mut self.cluster.pacing().step);
+        let pacing = self.cluster.pacing();
+        pacing.stalls_replies = self.traits.stalls_replies && self.in_fault_phase;
+        let step = std::mem::take(&mut pacing.step);
         let at = Span::micros(self.now + 1);
         let Some(programs) = &mut self.programs else { return };
-        let withholds_reply = self.traits.stalls_replies
-            && self.in_fault_phase
-            && programs.replies.renew(me, self.cluster.pacing());
         let Some(source) = programs.source.as_mut().filter(|_| at < self.faults.end) else {
             return;
         };
         let known = self.faults.timed.len();
         let faults = self.faults.timed.to_mut();
         let shortened = match source {
-            FaultSource::Nemesis(nemesis) => {
-                nemesis.after_step(me, at, &step, withholds_reply, faults)
-            }
+            FaultSource::Nemesis(nemesis) => nemesis.after_step(me, at, &step, faults),
             // Most steps must be left for the recovery phase, which may be twice as long.
             FaultSource::Failover(failover)
                 if failover.is_over(at) || self.outcome.tally.steps > self.limits.steps / 4 =>

@@ -7,7 +7,6 @@ use std::mem::discriminant;
 use rustc_hash::FxBuildHasher;
 use splitbrain::Span;
 use splitbrain::engine::Shape;
-use splitbrain::simulate::REPLY_CALL;
 
 use super::{Context, Machine};
 use crate::packet::{Datagram, Segment};
@@ -99,10 +98,13 @@ impl Machine {
                 reply.get_or_insert(index);
             }
         }
-        let (reply, Context { choices, me, .. }) = (reply?, context);
-        let stall = choices.pacing().and_then(|pacing| pacing.stalls.get_mut(me.index()));
-        let is_due = stall.and_then(|stall| stall.take_if(|it| it.call == REPLY_CALL)).is_some();
-        (choices.imposed(is_due.into()) == 1).then_some(reply)
+        let reply = reply?;
+        let mut is_due = false;
+        if let Some(pacing) = context.choices.pacing().filter(|pacing| pacing.stalls_replies) {
+            pacing.step.withholds_reply = true;
+            is_due = true;
+        }
+        (context.choices.imposed(is_due.into()) == 1).then_some(reply)
     }
 
     /// Returns the stall that the run has planned for this process, and records it in the trace.
@@ -111,9 +113,7 @@ impl Machine {
             return None;
         }
         let Context { choices, me, .. } = context;
-        let stall = choices.pacing().and_then(|pacing| {
-            pacing.stalls.get_mut(me.index())?.take_if(|it| it.call != REPLY_CALL)
-        });
+        let stall = choices.pacing().and_then(|pacing| pacing.stalls.get_mut(me.index())?.take());
         let stall = stall.filter(|stall| stall.until > self.clock());
         let call @ 1.. = choices.imposed(stall.map_or(0, |it| it.call.into())) as u8 else {
             return None;

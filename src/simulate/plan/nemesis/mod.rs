@@ -139,7 +139,6 @@ impl Nemesis<'_> {
         node: NodeId,
         at: Span,
         step: &StepSummary,
-        withholds_reply: bool,
         faults: &mut Vec<TimedFault>,
     ) -> Vec<usize> {
         if step.has_succeeded {
@@ -149,7 +148,7 @@ impl Nemesis<'_> {
         let mut shortened = Vec::new();
         for index in 0..self.tactics.len() {
             let tactic = self.tactics[index].0;
-            if tactic.action == Action::KillBeforeReply && !withholds_reply {
+            if tactic.action == Action::KillBeforeReply && !step.withholds_reply {
                 continue;
             }
             for target in self.targets(index, own, &messages) {
