@@ -36,6 +36,8 @@ pub(super) struct Share {
     pub(super) quota: Quota,
     /// Whether work is counted in steps. How often a program polls depends on its speed.
     pub(super) counts_steps: bool,
+    /// The factor by which its steps cost more than those of a model.
+    pub(super) cost: u64,
 }
 
 /// How a round has ended.
@@ -73,7 +75,7 @@ impl Queue {
             Ok(round) => {
                 let work =
                     if self.share.counts_steps { round.steps() * EVALUATION_WORK } else { polled };
-                let work = work.max(round.runs() * MIN_RUN_WORK);
+                let work = work.max(round.runs() * MIN_RUN_WORK) * self.share.cost;
                 let is_last = round.has_failed();
                 Ended { is_last, round: RoundEnd::Finished(Box::new(round)), work }
             }

@@ -343,7 +343,11 @@ impl CheckState {
     }
 
     pub(super) fn property_notes(&self) -> Vec<Note> {
-        self.properties().iter().map(describe_property).map(Note::Other).collect()
+        let mut properties = self.properties();
+        for known in self.known_occurrences().into_iter().filter_map(|known| known.first) {
+            properties.retain(|(name, _)| *name != known.invariant);
+        }
+        properties.iter().map(describe_property).map(Note::Other).collect()
     }
 
     /// Returns how well each invariant and the progress goal are covered.

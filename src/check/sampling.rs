@@ -13,6 +13,7 @@ use crate::check::{CheckError, CheckRequest};
 use crate::explain::liveness::render_undecided;
 use crate::observer::{LimitReached, Observer, grace_for};
 use crate::protocol::Protocol;
+use crate::protocol::adapters::usage::AdapterUse;
 use crate::report::limitations::simulated_pass_notes;
 use crate::scenario::facts::{Note, UndecidedRun};
 use crate::scenario::verdict::Omission;
@@ -32,6 +33,21 @@ const CHECK_SEEDS: u64 = 1_000_000_001;
 
 /// How much longer the long runs of a transition system are.
 const LONG_RUN_FACTOR: u64 = 10;
+
+/// Returns how much more a step costs than that of a model, given the wrappers that the first search has
+/// met. Without this, the check of a real crate would last until its time limit.
+fn step_cost(scenario: &AnyScenario) -> u64 {
+    let usage = scenario.protocol.usage();
+    if !scenario.is_model() {
+        1
+    } else if usage.has(AdapterUse::Sealed) {
+        16
+    } else if usage.has(AdapterUse::History) || usage.has(AdapterUse::MachineKey) {
+        4
+    } else {
+        1
+    }
+}
 
 /// The runs that check one set of properties.
 struct Series {
@@ -69,6 +85,8 @@ pub(super) struct Sampling {
     seed: u64,
     threads: usize,
     budget: Budget,
+    /// See [`step_cost`].
+    cost: u64,
     /// The runs that other threads have begun for the next job.
     ahead: Option<Batch>,
     /// Why a run was first stopped, if that rules out a pass.
@@ -96,6 +114,7 @@ impl Sampling {
             seed: request.seed.wrapping_sub(1).wrapping_mul(CHECK_SEEDS).wrapping_add(1),
             threads: request.threads.min(max_threads()),
             budget,
+            cost: 1,
             ahead: None,
             stopped: None,
             is_required: true,
@@ -140,6 +159,7 @@ impl Sampling {
             return Ok(());
         }
         self.scenario().validate().map_err(CheckError::InvalidScenario)?;
+        self.cost = step_cost(self.scenario());
 
         let measure = || RoundSource::new(self.scenario(), self.seed, MAX_STEPS);
         match observer.interrupt(Duration::ZERO).run(measure) {
@@ -239,6 +259,7 @@ impl Sampling {
             rounds: next_round..next_round.saturating_add(rounds),
             quota: Quota { work: quota.work - work, ..quota },
             counts_steps: self.budget.has_costly_steps,
+            cost: self.cost,
         })
     }
 

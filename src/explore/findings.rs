@@ -491,7 +491,7 @@ fn report<'a, S: Search<'a>>(
     let growth_hint = growth.and_then(|coverage| coverage.growth_hint(true, is_system));
     let mut facts = Facts {
         recovery: recovered.summaries,
-        known: findings.known.iter().flat_map(|known| known.met()).collect(),
+        known: findings.known.iter().flat_map(|known| known.met()).chain(recovered.known).collect(),
         stop: recovered.stop,
         stopped_recovery: recovered.stopped,
         undecided_runs: recovered.undecided,

@@ -29,6 +29,8 @@ const STATE_WORK: u64 = 20;
 pub(super) struct RecoveryResults {
     /// The violated invariants, each with the steps up to the state in which faults stop.
     pub(super) found: Vec<(Violation, Vec<AnyStep>)>,
+    /// The violations that were set aside.
+    pub(super) known: Vec<Violation>,
     /// The invariants that hold, each with the most timeouts that recovery takes.
     pub(super) within: Vec<(&'static str, u32)>,
     /// What was shown of each `recovers` and `converges` invariant that holds, and under which
@@ -213,6 +215,7 @@ impl<'a, S: Search<'a>> Case<'_, S> {
             && let Some(known) =
                 KnownViolation::find(scenario.protocol.set_aside(), scenario, violation)
         {
+            self.results.known.push(violation.clone());
             self.give_up(cuts, format!("its search cannot continue past {}", known.name()));
         } else if let Some(found) = found {
             self.results.found.push(found);

@@ -4,9 +4,10 @@
 use crate::protocol::profile::RuntimeProfile;
 use crate::protocol::runtime::RuntimeFault;
 use crate::protocol::{Node, NodeId, Nodes, Protocol, Span};
+use crate::scenario::reason_format::split_handler_panic;
 use crate::scenario::text::intern;
 use crate::scenario::verdict::Omission;
-use crate::scenario::{Goal, Scenario, Violation};
+use crate::scenario::{DETERMINISTIC, Goal, NO_PANIC, Scenario, Violation};
 use crate::util::words::pluralize;
 
 /// Observes one simulated run, and decides its progress goal and its [audited](Goal::audited) goals.
@@ -52,8 +53,11 @@ impl KnownViolation {
         scenario: &Scenario<P>,
         found: &Violation,
     ) -> Option<&'a KnownViolation> {
+        // A panic during recovery violates the property that was being checked.
+        let is_panic =
+            found.invariant != DETERMINISTIC && split_handler_panic(&found.reason).is_some();
         known.into_iter().find(|known| {
-            found.invariant == known.invariant
+            (found.invariant == known.invariant || is_panic && known.invariant == NO_PANIC)
                 && scenario.with_node_names(&found.reason).contains(&known.text)
         })
     }

@@ -8,7 +8,8 @@ use crate::scenario::{Scenario, Violation};
 
 /// How to make the handlers of a model deterministic.
 pub(crate) const REMEDY: &str = "take random numbers and time from the outbox, and replace `HashMap` \
-    with `BTreeMap`. For code that you cannot change, `splitbrain_process::sealed` makes all three repeat";
+    with `BTreeMap`. For code that you cannot change, `splitbrain_process::sealed` makes all three repeat; \
+    its documentation lists what it cannot control, such as global variables";
 
 /// The most steps that are printed, and the most characters of each.
 const MAX_STEPS: usize = 60;

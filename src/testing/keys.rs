@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::protocol::adapters::showing_histories;
 use crate::protocol::{Act, NodeId, Saved, Shared};
-use crate::scenario::Scenario;
+use crate::scenario::{InvariantKind, Scenario, TimerBound};
 use crate::system::replay::sample_step;
 use crate::system::untyped::{AnyNode, AnyOutbox, AnyScenario, AnyStep, Value};
 use crate::system::{SearchState, Start};
@@ -22,7 +22,8 @@ impl<P: Saved> Scenario<P> {
     /// [key](crate::adapters::Machine::state_key): whatever a key omits must not affect behaviour.
     ///
     /// When a walk reaches a state that equals an earlier one, every possible step is tried on both.
-    /// Returns the number of such pairs that differ in their `Debug` output or their events.
+    /// Returns the number of such pairs that differ in their `Debug` output or their events. If a
+    /// property checks recovery, as many walks again go beyond the bounds, as recovery does.
     ///
     /// # Panics
     /// If a pair behaves differently; the message names the fields that differ. Also if `walks` is
@@ -30,11 +31,27 @@ impl<P: Saved> Scenario<P> {
     #[track_caller]
     pub fn assert_keys(&self, walks: u64, seed: u64) -> usize {
         assert!(walks > 0, "{}: no keys are compared in 0 walks", self.name);
-        let scenario = &self.erased_saved();
+        let scenario = &*self.erased_saved();
+        let unbounded = without_bounds_for_recovery(scenario);
         let mut seen = Representatives::default();
-        let compared = (0..walks).map(|walk| seen.walk(scenario, (seed, walk)));
+        let scenarios = [scenario].into_iter().chain(&unbounded);
+        let walks = scenarios.flat_map(|scenario| (0..walks).map(move |walk| (scenario, walk)));
+        let compared = walks.map(|(scenario, walk)| seen.walk(scenario, (seed, walk)));
         compared.sum::<Result<usize, String>>().unwrap_or_else(|why| panic!("{why}"))
     }
+}
+
+/// Returns the scenario without the bounds that its recovery ignores, if it has any.
+fn without_bounds_for_recovery(scenario: &AnyScenario) -> Option<AnyScenario> {
+    let recovers = scenario.invariants.iter().any(|invariant| {
+        matches!(invariant.kind(), InvariantKind::Recovers | InvariantKind::Converges)
+    });
+    let is_bounded = !scenario.timers.is_empty() || scenario.boundary.is_some();
+    (recovers && is_bounded).then(|| {
+        let mut unbounded = scenario.clone().without_constraint();
+        unbounded.timers.iter_mut().for_each(|rule| rule.firing = TimerBound::Any);
+        unbounded
+    })
 }
 
 /// The first value seen of each class of equal values.

@@ -17,7 +17,7 @@ use crate::system::untyped::AnyProtocol;
 /// With this many times the allowed messages in flight, a run cannot wait for its progress goal.
 const STORM_FACTOR: usize = 64;
 /// Machines are slow and keep every event. So they have a storm if, after this many steps, at most one
-/// in [`STORM_RATIO`] was not a delivery.
+/// in [`STORM_RATIO`] × n² was not a delivery. Among n nodes, one timeout often causes n² messages.
 const STORM_STEPS: u64 = 1_000_000;
 const STORM_RATIO: u64 = 20;
 
@@ -104,7 +104,7 @@ impl Run<'_> {
         let (scenario, Tally { steps, delivered, .. }) = (self.scenario, &self.outcome.tally);
         if !scenario.is_model()
             || scenario.storm.steps != SimulationConfig::<AnyProtocol>::default().steps
-            || steps.saturating_sub(*delivered) > steps / STORM_RATIO
+            || steps.saturating_sub(*delivered) > steps / STORM_RATIO / scenario.nodes.pow(2) as u64
         {
             return;
         }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use splitbrain::engine::AdapterUse;
+use splitbrain::engine::{AdapterUse, Incarnation};
 use splitbrain::{Span, adapters};
 
 use super::Machine;
@@ -15,13 +15,14 @@ use crate::sys::LentThread;
 pub(super) struct Origin<S> {
     pub start: Arc<S>,
     pub seed: u64,
-    pub time: Span,
+    /// Its clock is not compared, so that machines with equal keys are equal.
+    pub incarnation: Incarnation,
 }
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(super) enum Call<E> {
     Event(Arc<E>),
-    Advance(Span),
+    SetClock(Span),
 }
 
 pub(super) struct Hosted<M: Machine> {
@@ -50,8 +51,9 @@ impl<M: Machine> Observed<M> {
 impl<S: Send + Sync> Origin<S> {
     fn create<M: Machine<Start = S>>(&self, thread: &mut LentThread<M>) -> Observed<M> {
         AdapterUse::Sealed.record();
-        self.enter(thread, 0, self.time, |machine| {
-            Observed::of(machine.insert(M::start(&self.start)), 0, self.time)
+        let time = self.incarnation.clock;
+        self.enter(thread, 0, time, |machine| {
+            Observed::of(machine.insert(M::start(&self.start)), 0, time)
         })
     }
 
@@ -63,7 +65,7 @@ impl<S: Send + Sync> Origin<S> {
     ) -> Option<M::Answer> {
         let (event, time) = match call {
             Call::Event(event) => (Some(event), latest.time),
-            Call::Advance(span) => (None, latest.time + *span),
+            Call::SetClock(time) => (None, *time),
         };
         let calls = latest.calls + 1;
         self.enter(thread, calls, time, |machine| {

@@ -1,4 +1,4 @@
-//! Checks a crate without I/O that uses `thread_rng`, UUIDs, `HashMap` or `Instant::now`.
+//! Checks a crate without I/O that uses `thread_rng`, random UUIDs, `HashMap` or `Instant::now`.
 //!
 //! [`Sealed`] is a variant of [`Replayed`] in which all of those repeat exactly, and whose machine need
 //! not be `Send`.
@@ -67,13 +67,18 @@
 //! - **The clock** moves only when the adapter advances it. A restart does not set it back.
 //!
 //! Global variables, addresses, thread IDs, spawned threads and `/dev/urandom` are not sealed. If they
-//! affect behaviour, the check reports a violation of `deterministic`. That includes the iteration order
-//! of `ahash` and `hashbrown`, and `fastrand` unless [`Machine::start`] calls `fastrand::seed`.
+//! affect behaviour, the check reports a violation of `deterministic`. That includes:
+//!
+//! - `Uuid::now_v7`, and the iteration order of `ahash` and `hashbrown`.
+//! - `fastrand`, unless [`Machine::start`] calls `fastrand::seed`.
+//! - A global `HashMap` that is created on first use, because it changes the seeds of that machine's later
+//!   maps. Use the crate once before the check.
 //!
 //! # Costs and limits
 //!
 //! A live machine has a sleeping thread. About 256 are kept, and the others are rebuilt when needed. A
-//! machine runs on the stack of its caller, so it cannot use `stacker`.
+//! machine runs on the stack of its caller, so it cannot use `stacker`. A wait with a timeout never ends, and
+//! is reported as a handler that hangs.
 //!
 //! Unless the target [is supported](crate::IS_SUPPORTED), the check is inconclusive.
 
@@ -131,9 +136,25 @@ pub struct Sealed<M: Machine> {
 }
 
 impl<M: Machine> Sealed<M> {
-    /// Creates a machine. Call it in [`Protocol::start`] or [`Protocol::restart`].
+    /// Creates a machine. Call it in [`Protocol::start`] or [`Protocol::restart`]. In other handlers, it
+    /// has the clock, and in a search the entropy, of the node's first machine; see [`renew`](Self::renew).
     pub fn new<P: Protocol>(start: M::Start, out: &mut Outbox<P>) -> Sealed<M> {
-        let mut incarnation = Incarnation::current();
+        Sealed::create(Incarnation::current(), start, out)
+    }
+
+    /// Replaces the machine without a restart, for example for a new connection. The new one has other
+    /// entropy, and its clock continues.
+    pub fn renew<P: Protocol>(&mut self, start: M::Start, out: &mut Outbox<P>) {
+        let mut next = self.incarnation;
+        next.number += 1;
+        *self = Sealed::create(next, start, out);
+    }
+
+    fn create<P: Protocol>(
+        mut incarnation: Incarnation,
+        start: M::Start,
+        out: &mut Outbox<P>,
+    ) -> Self {
         // This distinguishes the machines that one handler creates.
         let position = out.choices().taken().len() as u64;
         let sample = out.sample(SEEDS);
@@ -143,8 +164,12 @@ impl<M: Machine> Sealed<M> {
 
         let life = u64::from(out.me().0) << u32::BITS | u64::from(incarnation.number);
         let seed = Random::from_seeds([life, position, sample.into()]).next();
-        let origin = Origin { start: Arc::new(start), seed, time: incarnation.clock };
-        Sealed { incarnation, machine: Replayed::new(origin) }
+        let mut machine = Replayed::new(Origin { start: Arc::new(start), seed, incarnation });
+        if incarnation.number > 0 {
+            // Without a key, this event distinguishes machines that have started at different times.
+            machine.step(Call::SetClock(incarnation.clock));
+        }
+        Sealed { incarnation, machine }
     }
 
     /// Handles and records an event.
@@ -173,7 +198,7 @@ impl<M: Machine> Sealed<M> {
         if span.as_micros() > 0 {
             AdapterUse::ClockSet.record();
             self.incarnation.clock = self.now() + span;
-            self.machine.step(Call::Advance(span));
+            self.machine.step(Call::SetClock(self.now()));
         }
     }
 

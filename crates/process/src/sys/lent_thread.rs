@@ -4,7 +4,8 @@
 //! Passing each call to another thread would cost far more than the call. Instead, the caller points
 //! its thread register at the storage of the *lender*, which sleeps without touching it.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
+use std::collections::VecDeque;
 use std::hint::black_box;
 use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -69,6 +70,38 @@ impl Loan {
     }
 }
 
+/// Lenders that were started ahead. On a busy machine, a new thread takes milliseconds to get a core.
+#[derive(Default)]
+struct Spares(VecDeque<Arc<Loan>>);
+
+const SPARE_LENDERS: usize = 16;
+
+thread_local! {
+    /// Each thread has its own, because a lender inherits the captured output of a test.
+    static SPARES: RefCell<Spares> = RefCell::default();
+}
+
+impl Spares {
+    fn take(&mut self) -> io::Result<Arc<Loan>> {
+        while self.0.len() <= SPARE_LENDERS {
+            let loan = Arc::<Loan>::default();
+            let lender = Arc::clone(&loan);
+            std::thread::Builder::new().stack_size(STACK_SIZE).spawn(move || lender.lend())?;
+            self.0.push_back(loan);
+        }
+        Ok(self.0.pop_front().expect("it was filled"))
+    }
+}
+
+impl Drop for Spares {
+    fn drop(&mut self) {
+        for loan in &self.0 {
+            loan.wait_during(STARTING);
+            loan.enter(RETURNED);
+        }
+    }
+}
+
 /// A lender, and a value that is only ever used with its storage.
 pub(crate) struct LentThread<T> {
     loan: Arc<Loan>,
@@ -89,9 +122,7 @@ impl<T> LentThread<T> {
             HAS_LENDERS.store(true, Relaxed);
         });
 
-        let loan = Arc::<Loan>::default();
-        let lender = Arc::clone(&loan);
-        std::thread::Builder::new().stack_size(STACK_SIZE).spawn(move || lender.lend())?;
+        let loan = SPARES.with_borrow_mut(Spares::take)?;
         loan.wait_during(STARTING);
         Ok(LentThread { loan, resident: Box::new(Resident(None)) })
     }

@@ -43,6 +43,7 @@ struct View {
 #[data(Copy, Saved)]
 enum Request {
     Draw(u8),
+    Renew,
     Panic,
 }
 
@@ -98,8 +99,12 @@ impl Protocol for Peers {
     fn on_message(&self, _: &mut Sealed<Peer>, _: NodeId, message: Nothing, _: &mut Outbox<Self>) {
         match message {}
     }
-    fn on_input(&self, peer: &mut Sealed<Peer>, request: Request, _: &mut Outbox<Self>) {
+    fn on_input(&self, peer: &mut Sealed<Peer>, request: Request, out: &mut Outbox<Self>) {
         peer.step(request);
+        if request == Request::Renew {
+            peer.renew((), out);
+            out.emit(peer.view().clone());
+        }
     }
     fn on_timeout(&self, peer: &mut Sealed<Peer>, (): (), out: &mut Outbox<Self>) {
         peer.advance(1.s());
@@ -120,7 +125,7 @@ fn entropy_repeats_but_differs_between_nodes_and_restarts_and_no_clock_goes_back
             require(dates[node.index()].replace(event.date) < Some(event.date), "a date repeats")
         });
     let scenario = Scenario::new("peers", Peers, 2)
-        .client([(To::Any, Request::Draw(0))])
+        .client([(To::Any, Request::Renew)])
         .faults(Faults { crashes: 2, restarts: 2, wipes: 2, ..Faults::NONE })
         .invariant(fresh);
     let explored = scenario.explore();
@@ -168,4 +173,57 @@ fn a_panic_is_reported_once_with_its_line() {
     let site = format!("sealed.rs:{}", line.unwrap() + 1);
     assert_eq!(text.matches(&site).count(), 1, "{text}");
     assert!(text.contains("`no-panic` is violated: n0's handler panicked: as requested"), "{text}");
+}
+
+/// A machine that has only a clock.
+#[data(Copy, Saved)]
+struct Idle {
+    has_key: bool,
+}
+
+impl Machine for Idle {
+    type Start = Idle;
+    type Event = ();
+    type Answer = ();
+    type View = ();
+
+    fn start(start: &Idle) -> Idle {
+        *start
+    }
+    fn step(&mut self, (): &()) {}
+    fn view(&self) {}
+    fn state_key(&self) -> Option<String> {
+        self.has_key.then(String::new)
+    }
+}
+
+impl Protocol for Idle {
+    type State = Sealed<Idle>;
+    type Message = Nothing;
+    type Timer = ();
+    type Input = Nothing;
+    type Event = Nothing;
+
+    fn start(&self, out: &mut Outbox<Self>) -> Self::State {
+        out.set_timer((), 1.s());
+        Sealed::new(*self, out)
+    }
+    fn on_message(&self, _: &mut Self::State, _: NodeId, message: Nothing, _: &mut Outbox<Self>) {
+        match message {}
+    }
+    fn on_timeout(&self, machine: &mut Self::State, (): (), _: &mut Outbox<Self>) {
+        machine.advance(1.s());
+    }
+}
+
+#[test]
+fn the_time_of_a_restart_is_compared_unless_there_is_a_key() {
+    let states = [false, true].map(|has_key| {
+        let faults = Faults { crashes: 1, restarts: 1, ..Faults::NONE };
+        let scenario = Scenario::new("idle", Idle { has_key }, 1).faults(faults);
+        scenario.assert_keys(50, 1);
+        scenario.explore().covered.states
+    });
+    // Each life has two states, and a crash one. Without a key, each of the first two has its own future.
+    assert_eq!(states, [2 + 2 * 3, 2 + 3]);
 }

@@ -86,3 +86,19 @@ fn a_property_that_cannot_be_set_aside_is_refused() {
         pin_panic(|| bounded(3).check_using(&CheckOptions::new().known_violation(name, "")));
     }
 }
+
+#[test]
+fn a_known_panic_during_recovery_hides_nothing() {
+    let counts =
+        Invariant::<Counter>::recovers("counts", "It does.", Default::default(), |_, nodes| {
+            if nodes[0].state > 0 { Ok(()) } else { violated("it does not") }
+        });
+    bounded(6).invariant(counts.clone()).check_using(&both()).assert_violates("range");
+
+    // Without timeouts, only the search of recovery meets the panic.
+    let scenario = counter(6).timer("timeouts", |_| true, TimerBound::Times(0)).invariant(counts);
+    let checked = scenario.check_using(&both().no_simulation());
+    assert!(checked.counterexample.is_none());
+    assert!(checked.verdict.to_string().contains("too early"), "{}", checked.verdict);
+    panic_message(|| checked.assert_holds_except_known());
+}

@@ -6,13 +6,14 @@ use std::fmt;
 use splitbrain::adapters::{Keyed, Machine, Replayed};
 use splitbrain::engine::NoObserver;
 use splitbrain::report::Note;
+use splitbrain::settings::TimerBound;
 use splitbrain::simulate::{Campaign, Plan, Sampler, SimulationConfig, simulate_with};
 use splitbrain::testing::SimulationOptions;
 use splitbrain::{
     Invariant, NodeId, Nothing, Outbox, Protocol, RecoveryConfig, Scenario, Units, Verdict, data,
 };
 use test_support::engine::require;
-use test_support::golden::{pin, pin_panic};
+use test_support::golden::{panic_message, pin, pin_panic};
 
 thread_local! {
     /// The events that machines have handled, including replays.
@@ -156,6 +157,13 @@ fn a_loop_that_only_an_incomplete_key_shows_is_no_violation() {
     }
     let short = Countdown { left: Some(3), key: Key::Constant, ..TICKING };
     pin_panic(|| short.scenario().assert_keys(1, 1));
+}
+
+#[test]
+fn keys_are_tested_beyond_the_bounds_where_recovery_goes() {
+    let scenario = Countdown { left: Some(5), key: Key::Constant, ..TICKING }.scenario();
+    let scenario = scenario.timer("timeouts", |_| true, TimerBound::Times(1));
+    assert!(panic_message(|| scenario.assert_keys(1, 1)).contains("behave differently"));
 }
 
 #[test]
