@@ -90,7 +90,9 @@ impl Check {
                 }
             }
             Job::Simulate(runs) => self.simulate(runs, observer)?,
-            Job::EndRequiredWork => {
+            Job::EndRequiredWorkOfMachines
+                if !self.state.scenario.protocol.usage().has_machine() => {}
+            Job::EndRequiredWork | Job::EndRequiredWorkOfMachines => {
                 self.state.is_required_work_done = true;
                 if let Some(sampling) = &mut self.state.sampling {
                     sampling.end_required_work();

@@ -31,6 +31,8 @@ const LEAD: u64 = 4;
 const SHORT_DIVISOR: u64 = 6;
 /// The budget is divided by this for [`Job::SearchWider`], which also delays every proof of a service.
 const WIDER_DIVISOR: u64 = 256;
+/// The budget is divided by this for the simulation that a pass of machines requires.
+const MACHINE_DIVISOR: u64 = 8;
 /// The simulation of a model without a proof gets one more budget for each of these. Most rare bugs of
 /// drafts are found by paced runs and tail runs.
 const ADDED_RUNS: &[Sampler] =
@@ -63,6 +65,8 @@ pub(super) enum Job {
     Simulate(Runs),
     /// Ends the work that a pass needs. From here on, a limit on time or memory is only a note.
     EndRequiredWork,
+    /// The same, if the nodes are machines. A real crate may be too slow to use its budget in time.
+    EndRequiredWorkOfMachines,
 }
 
 /// The runs of a [`Job::Simulate`].
@@ -238,7 +242,16 @@ fn all_engines(scenario: &AnyScenario, request: &CheckRequest, budget: Budget) -
     jobs.push(Job::Simulate(Runs::Requested { limit: Some(budget.first_look()) }));
 
     // Work is counted in totals, so these laps do not repeat the work above.
-    jobs.extend(shared_laps(budget, budget.work, first_search));
+    let is_enough = |job: &Job| matches!(job, Job::Simulate(Runs::Lap(quota)) if quota.work >= budget.work / MACHINE_DIVISOR);
+    let mut laps = shared_laps(budget, budget.work, first_search);
+    if let Some(index) = laps.iter().position(is_enough)
+        && scenario.is_model()
+        && request.campaign().is_none()
+        && can_sample(scenario, request)
+    {
+        laps.insert(index + 1, Job::EndRequiredWorkOfMachines);
+    }
+    jobs.extend(laps);
     jobs.extend([
         Job::Simulate(Runs::Requested { limit: None }),
         Job::StopSearch,

@@ -42,7 +42,7 @@ fn step_cost(scenario: &AnyScenario) -> u64 {
         1
     } else if usage.has(AdapterUse::Sealed) {
         16
-    } else if usage.has(AdapterUse::History) || usage.has(AdapterUse::MachineKey) {
+    } else if usage.has_machine() {
         4
     } else {
         1

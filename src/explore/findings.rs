@@ -12,6 +12,7 @@ use crate::explore::transition_search::why_not_used;
 use crate::explore::{Exploration, Found, Limits, SearchStats};
 use crate::observer::{Observer, Progress};
 use crate::protocol::Protocol;
+use crate::protocol::adapters::usage::AdapterUse;
 use crate::recovery::interned::InternedParts;
 use crate::recovery::{OriginVisitor, Recovery};
 use crate::scenario::facts::{Facts, Note, StopReason};
@@ -117,8 +118,14 @@ pub(super) struct Weights {
     pub(super) state: u64,
 }
 
-/// The note on a search in which a handler has taken a sample.
-pub(super) const ONE_SAMPLE: &str = "in a search, Outbox::sample returns only 0";
+/// Returns the note on a search in which a handler has taken a sample.
+pub(super) fn one_sample(scenario: &AnyScenario) -> &'static str {
+    if scenario.protocol.usage().has(AdapterUse::Sealed) {
+        "in a search, each sealed machine has one seed, and Outbox::sample returns only 0"
+    } else {
+        "in a search, Outbox::sample returns only 0"
+    }
+}
 
 /// Why a search ended.
 pub(super) enum SearchEnd {
@@ -554,7 +561,7 @@ fn report<'a, S: Search<'a>>(
     if findings.has_sampled
         && findings.found.is_empty()
         && scenario.protocol.leaves_out().is_none()
-        && let note = Note::Other(ONE_SAMPLE.to_string())
+        && let note = Note::Other(one_sample(scenario).to_string())
         && !facts.notes.contains(&note)
     {
         facts.notes.push(note);

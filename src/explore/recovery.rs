@@ -8,7 +8,7 @@ use splitbrain_invariants::interrupt;
 
 use crate::explain::liveness::render_undecided;
 use crate::explore::Limits;
-use crate::explore::findings::{ONE_SAMPLE, Search, SearchEnd};
+use crate::explore::findings::{Search, SearchEnd, one_sample};
 use crate::observer::{Observer, Progress};
 use crate::protocol::Protocol;
 use crate::protocol::cuts::Cuts;
@@ -242,7 +242,7 @@ impl<'a, S: Search<'a>> Case<'_, S> {
 fn notes(scenario: &AnyScenario, recovery: &mut Recovery<'_>) -> Vec<&'static str> {
     let has_samples = recovery.parts().has_samples && scenario.protocol.leaves_out().is_none();
     let notes = [
-        (has_samples, ONE_SAMPLE),
+        (has_samples, one_sample(scenario)),
         (recovery.shifts_terms, "recovery assumes that no distant term is special"),
     ];
     notes.into_iter().filter_map(|(applies, note)| applies.then_some(note)).collect()

@@ -46,8 +46,13 @@ impl TestObserver {
     pub(super) fn with_time_limit(name: &str, time_limit: Duration) -> TestObserver {
         let dumb = std::env::var_os("TERM").is_none_or(|term| term == "dumb");
         let is_terminal = !dumb && std::io::stderr().is_terminal();
-        let status =
-            StatusLine { name: name.to_string(), is_terminal, last_print: None, latest: None };
+        let status = StatusLine {
+            name: name.to_string(),
+            is_terminal,
+            time_limit,
+            last_print: None,
+            latest: None,
+        };
         let status = Arc::new(Mutex::new(status));
 
         let limits =
@@ -124,6 +129,7 @@ impl Observer for TestObserver {
 struct StatusLine {
     name: String,
     is_terminal: bool,
+    time_limit: Duration,
     last_print: Option<Duration>,
     /// The latest report of an engine, and its time.
     latest: Option<(String, Duration)>,
@@ -150,7 +156,10 @@ impl StatusLine {
         if let Some(advice) = profile_advice(now) {
             let _ = writeln!(std::io::stderr(), "\n{advice}");
         }
-        let line = format!("{}: {text}, {} s", self.name, now.as_secs());
+        let mut line = format!("{}: {text}, {} s", self.name, now.as_secs());
+        if self.time_limit < Duration::MAX && now < self.time_limit {
+            line += &format!(" of at most {}", self.time_limit.as_secs());
+        }
         if self.is_terminal && now >= STATUS_DELAY {
             self.last_print = Some(now);
             let _ = write!(std::io::stderr(), "\r\x1b[2K{line:.100}");

@@ -228,6 +228,7 @@ impl<'a> Describer<'a> {
             let timers =
                 resets.map(|(_, timer)| self.notation.format(&self.parse(step, timer), ""));
             let text = match Vec::from_iter(timers).join(", ").as_str() {
+                "" if self.diagram.has_machines => "view unchanged".to_string(),
                 "" => "no effect".to_string(),
                 "()" => "resets its timer".to_string(),
                 timers => format!("resets timer {timers}"),

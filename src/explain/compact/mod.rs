@@ -61,6 +61,8 @@ pub struct CompactDiagram {
     /// Whether the trace is a long run that does not stabilize. Its changes matter more than its
     /// last state.
     is_unstable: bool,
+    /// Whether the nodes are machines, of whose state the trace has only a view.
+    has_machines: bool,
     states: Vec<states::FinalState>,
     /// The nodes that the protocol describes.
     described: Vec<usize>,
@@ -94,6 +96,7 @@ impl CompactDiagram {
             unchanged: Vec::new(),
             kind: None,
             is_unstable: false,
+            has_machines: false,
             pinned: Vec::new(),
             resets: Vec::new(),
             observed: Vec::new(),
@@ -181,6 +184,7 @@ impl CompactDiagram {
             pinned,
             resets,
             is_unstable,
+            has_machines: scenario.is_model() && scenario.protocol.usage().has_machine(),
             states,
             described: described_nodes(&trace, &views),
             initial_roles: states::initial_roles(&trace, &views),
@@ -197,6 +201,7 @@ impl CompactDiagram {
         CompactDiagram {
             resets: run.resets(&excerpts),
             excerpts,
+            has_machines: scenario.is_model() && scenario.protocol.usage().has_machine(),
             open_requests: run.open_requests(scenario),
             states: states::final_states(scenario, &run.trace, &run.world, None, &[], false),
             described: described_nodes(&run.trace, &run.views),

@@ -56,6 +56,7 @@ pub(super) fn to_text(diagram: &CompactDiagram, colour: bool) -> String {
         let trace = RenderedTrace { ending: trace.ending.clone(), ..excerpt.clone() };
         let part = CompactDiagram {
             resets: diagram.resets.clone(),
+            has_machines: diagram.has_machines,
             described: diagram.described.clone(),
             ..CompactDiagram::from_trace(trace)
         };

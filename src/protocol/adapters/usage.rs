@@ -52,6 +52,11 @@ impl Usage {
         RECORDED.set(Usage(RECORDED.get().0 | self.0));
     }
 
+    /// Returns whether there is a replayed or a sealed machine.
+    pub(crate) fn has_machine(self) -> bool {
+        self.has(AdapterUse::History) || self.has(AdapterUse::MachineKey)
+    }
+
     pub(crate) fn has(self, used: AdapterUse) -> bool {
         self.0 & 1 << used as u8 != 0
     }

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use splitbrain_invariants::interrupt::abandon;
 
 use crate::protocol::Span;
-use crate::protocol::adapters::usage::{AdapterUse, Usage};
+use crate::protocol::adapters::usage::Usage;
 use crate::scenario::SimulationConfig;
 use crate::simulate::Tally;
 use crate::simulate::plan::strategy::{LONGEST_BUSY_PHASE, shortest_fault_phase};
@@ -112,7 +112,7 @@ impl Run<'_> {
         // The handlers of a simulation do not report which wrappers they use.
         let mut usage = Usage::default();
         usage.observe(|| Start::of_trace(scenario, &[]));
-        if usage.has(AdapterUse::History) || usage.has(AdapterUse::MachineKey) {
+        if usage.has_machine() {
             let (run, seed, time) = (self.key.id, self.key.seed, Span::micros(self.now));
             abandon(format!(
                 "{run} of seed {seed} is undecided: it has a storm of messages, with {delivered} \

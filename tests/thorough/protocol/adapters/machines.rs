@@ -167,6 +167,17 @@ fn keys_are_tested_beyond_the_bounds_where_recovery_goes() {
 }
 
 #[test]
+fn a_step_that_changes_only_the_machine_is_not_said_to_have_no_effect() {
+    let countdown = Countdown { left: Some(2), ..TICKING };
+    let runs = Invariant::<Countdown>::node("runs", "It does.", |_, _, node| {
+        require(!node.state.view(), "it is done")
+    });
+    let checked = Scenario::new("countdown", countdown, 1).invariant(runs).explore();
+    let diagram = checked.diagram().unwrap().to_text();
+    assert!(diagram.contains("view unchanged"), "{diagram}");
+}
+
+#[test]
 fn a_storm_of_messages_ends_with_a_report() {
     let scenario = Countdown { echoes: true, ..TICKING }.scenario();
     let options = SimulationOptions::new(20, 1).threads(1).plan(Plan::fault_free(1_000_000.s()));
