@@ -148,6 +148,10 @@ impl Check {
         if is_optional && self.state.has_endless_history() {
             return None;
         }
+        // Machines without keys never return to a state either, so they get only the short turns.
+        if !may_postpone && self.state.is_required_work_done && self.state.has_endless_machines() {
+            return None;
+        }
         Some(if is_postponed { if_endless } else { work })
     }
 

@@ -9,6 +9,7 @@ use crate::check::search::Search;
 use crate::check::wider::WiderSearch;
 use crate::explore::Exploration;
 use crate::observer::Observer;
+use crate::protocol::adapters::usage::AdapterUse;
 use crate::scenario::verdict::Omission;
 use crate::system::untyped::AnyScenario;
 
@@ -101,6 +102,13 @@ impl CheckState {
     /// Returns whether a service without bounds is already known to take steps forever.
     pub(super) fn has_endless_history(&self) -> bool {
         self.diagnosis.as_ref().is_some_and(|it| it.has_endless_history) && self.may_be_endless()
+    }
+
+    /// Returns whether a timer or a fault seems to give machines without keys ever more events.
+    pub(super) fn has_endless_machines(&self) -> bool {
+        self.scenario.protocol.usage().has(AdapterUse::History)
+            && self.diagnosis.as_ref().is_some_and(Diagnosis::seems_endless)
+            && self.may_be_endless()
     }
 
     /// Returns what the searches have left of their budgets.

@@ -7,7 +7,7 @@ use crate::protocol::{Protocol, Step};
 use crate::scenario::{Scenario, Violation};
 
 /// How to make the handlers of a model deterministic.
-pub(crate) const REMEDY: &str = "take random numbers and time from the outbox, and replace `HashMap` \
+pub(crate) const REMEDY: &str = "take random numbers and time from the outbox, and replace hash maps \
     with `BTreeMap`. For code that you cannot change, `splitbrain_process::sealed` makes all three repeat; \
     its documentation lists what it cannot control, such as global variables";
 

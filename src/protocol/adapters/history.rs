@@ -2,6 +2,7 @@
 
 use std::cmp::Ordering;
 use std::hash::{Hash, Hasher};
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, OnceLock};
 
 use rustc_hash::FxHasher;
@@ -15,6 +16,29 @@ struct Link<T> {
     len: usize,
     /// The hash of the list that ends here. A simulation rarely needs it.
     digest: OnceLock<u64>,
+    /// Unless it is 0, the lists that end at links with the same mark are equal. A repeated run builds an
+    /// equal list, and would otherwise compare all of it after each event.
+    mark: AtomicU64,
+}
+
+/// Equal lists are marked if more events than this had to be compared.
+const CHEAP_COMPARISON: usize = 8;
+
+impl<T> Link<T> {
+    fn is_known_equal(&self, other: &Link<T>) -> bool {
+        let mark = self.mark.load(Relaxed);
+        std::ptr::eq(self, other) || mark != 0 && mark == other.mark.load(Relaxed)
+    }
+
+    fn mark_equal(&self, other: &Link<T>) {
+        static NEXT: AtomicU64 = AtomicU64::new(1);
+        let mark = match self.mark.load(Relaxed).max(other.mark.load(Relaxed)) {
+            0 => NEXT.fetch_add(1, Relaxed),
+            known => known,
+        };
+        self.mark.store(mark, Relaxed);
+        other.mark.store(mark, Relaxed);
+    }
 }
 
 impl<T> History<T> {
@@ -24,7 +48,8 @@ impl<T> History<T> {
 
     pub(crate) fn push(&mut self, event: T) {
         let (len, earlier) = (self.len() + 1, std::mem::take(self));
-        self.0 = Some(Arc::new(Link { event, earlier, len, digest: OnceLock::new() }));
+        self.0 =
+            Some(Arc::new(Link { event, earlier, len, digest: OnceLock::new(), mark: 0.into() }));
     }
 
     /// Returns the events, the oldest first.
@@ -37,12 +62,12 @@ impl<T> History<T> {
         std::iter::successors(self.0.as_deref(), |link| link.earlier.0.as_deref())
     }
 
-    /// Returns the pairs of events with the same index that are not shared, the newest first.
+    /// Returns the pairs of events with the same index that may differ, the newest first.
     fn unshared<'a>(&'a self, other: &'a Self) -> impl Iterator<Item = (&'a T, &'a T)> {
         let common = self.len().min(other.len());
         let [one, other] = [self, other].map(|list| list.links().skip(list.len() - common));
         one.zip(other)
-            .take_while(|(one, other)| !std::ptr::eq(*one, *other))
+            .take_while(|(one, other)| !one.is_known_equal(other))
             .map(|(one, other)| (&one.event, &other.event))
     }
 
@@ -74,7 +99,16 @@ impl<T> Drop for History<T> {
 
 impl<T: Eq> PartialEq for History<T> {
     fn eq(&self, other: &Self) -> bool {
-        self.len() == other.len() && self.unshared(other).all(|(one, other)| one == other)
+        let mut compared = 0;
+        let is_equal = self.len() == other.len()
+            && self.unshared(other).inspect(|_| compared += 1).all(|(one, other)| one == other);
+        if is_equal
+            && compared > CHEAP_COMPARISON
+            && let (Some(one), Some(other)) = (&self.0, &other.0)
+        {
+            one.mark_equal(other);
+        }
+        is_equal
     }
 }
 
@@ -113,6 +147,21 @@ mod tests {
     use rustc_hash::FxBuildHasher;
 
     use super::*;
+
+    #[test]
+    fn lists_that_grow_alike_are_not_compared_from_the_start() {
+        let mut lists = [0, 0, 1].map(|first| {
+            let mut list = History::default();
+            list.push(first);
+            list
+        });
+        for event in 0..100 {
+            lists.iter_mut().for_each(|list| list.push(event));
+            let [one, equal, larger] = &lists;
+            assert!(one == equal && one != larger && equal < larger);
+            assert!(one.unshared(equal).count() <= CHEAP_COMPARISON);
+        }
+    }
 
     #[test]
     fn histories_compare_and_hash_like_vectors() {
