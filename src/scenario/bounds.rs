@@ -283,11 +283,13 @@ impl<P: Protocol> Scenario<P> {
     }
 
     /// Describes the [bounds of a simulation](Scenario::simulation_bounds), one per line.
+    #[doc(hidden)]
     pub fn runs_in_words(&self) -> Vec<String> {
         to_strings(&self.simulation_bounds())
     }
 
     /// Describes the [bounds of an exploration](Scenario::exploration_bounds), one per line.
+    #[doc(hidden)]
     pub fn in_words(&self) -> Vec<String> {
         to_strings(&self.exploration_bounds())
     }

@@ -304,6 +304,16 @@ impl<P: Protocol> Invariant<P> {
     /// perfect failure detector reports. Simulation checks this once per run: when faults stop, or
     /// else in the first quiescent state after that. A run without one must converge from its last
     /// state, with the messages in flight delivered, or the simulation is inconclusive.
+    ///
+    /// ```
+    /// use splitbrain::{Invariant, Protocol, Units, violated};
+    ///
+    /// fn agreement<P: Protocol>() -> Invariant<P> {
+    ///     Invariant::converges("agree", "Both nodes have the same state.", 5.s(), |_, nodes| {
+    ///         if nodes[0].state == nodes[1].state { Ok(()) } else { violated("they differ") }
+    ///     })
+    /// }
+    /// ```
     #[doc(alias = "convergence")]
     pub fn converges(
         name: &str,

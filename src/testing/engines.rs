@@ -67,6 +67,8 @@ impl<P: Protocol> Scenario<P> {
     /// Like [`explore`](Scenario::explore), with options. By default they reduce the search, which
     /// gives the same verdict from fewer states.
     ///
+    /// For an example, see [`ExploreOptions`].
+    ///
     /// # Panics
     /// If the scenario is invalid, or does not match the options.
     #[track_caller]
@@ -110,6 +112,8 @@ impl<P: Protocol> Scenario<P> {
 
     /// Like [`simulate`](Scenario::simulate), with settings such as the budget for shrinking and
     /// the violations to continue past.
+    ///
+    /// For an example, see [`SimulationOptions`].
     ///
     /// # Panics
     /// If the scenario is invalid, does not allow the plan, or lacks the invariant of a known

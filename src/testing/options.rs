@@ -6,6 +6,16 @@ use crate::scenario::audit::KnownViolation;
 use crate::simulate::{Plan, Plans, Sampler};
 
 /// The settings of [`Scenario::simulate_using`](crate::Scenario::simulate_using).
+///
+/// ```
+/// use splitbrain::testing::SimulationOptions;
+/// use splitbrain::{Saved, Scenario};
+///
+/// fn look_past_the_overflow<P: Saved>(scenario: &Scenario<P>) {
+///     let options = SimulationOptions::new(1_000, 1).known_violation("no-panic", "overflow");
+///     scenario.simulate_using(&options).assert_holds_except_known();
+/// }
+/// ```
 #[derive(Clone, Debug)]
 #[must_use]
 pub struct SimulationOptions {

@@ -11,7 +11,7 @@ pub(crate) struct RecheckFlags {
     #[arg(long, value_name = "N")]
     pub(crate) states: Option<usize>,
     /// If that exploration hits its limit, also simulate N random runs [default: 20 times as many
-    /// as it took to find the violation, at least 1000]
+    /// as it took to find the violation, from 1000 to 100000 unless it took more]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     pub(crate) runs: Option<u64>,
     /// Count the violation as fixed without a proof, if no random run has it and the default check

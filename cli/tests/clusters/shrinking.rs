@@ -93,3 +93,15 @@ fn a_crash_loop_is_reported_after_few_starts() {
     // Each execution of the run has about 15 starts, and that with ten times the timeout has more.
     assert!((1..250).contains(&starts), "{starts}");
 }
+
+#[test]
+fn the_restarts_of_a_node_that_may_exit_do_not_slow_down() {
+    let node = "[[nodes]]\nnames = ['n2']\ncommand = './register log bye'\nrestart = 'always'";
+    let node = format!("{node}\nmay_exit = true\n[[clients]]");
+    let project = Project::new(&[("[[clients]]", &node)]);
+    std::fs::write(project.path("plan.toml"), "stormy = '60s'").unwrap();
+    let starts =
+        project.printed("run cluster.toml --plan plan.toml --runs 1 --logs").matches("bye").count();
+    // A restart takes at most half a second.
+    assert!(starts >= 120, "{starts}");
+}

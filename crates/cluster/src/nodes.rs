@@ -221,6 +221,10 @@ impl Program for Nodes {
         matches!(self.nodes[node.index()].role, Role::Server { .. })
     }
 
+    fn must_keep_running(&self, node: NodeId) -> bool {
+        !self.nodes[node.index()].may_exit
+    }
+
     fn is_success(event: &Event) -> bool {
         match event {
             Event::Operation(operation) => operation.kind == Type::Ok,

@@ -89,6 +89,13 @@ pub trait Program: Data + Serialize + DeserializeOwned {
         true
     }
 
+    /// Returns whether it is a crash loop if a node keeps exiting with 0. Only then may its restarts slow
+    /// down.
+    #[doc(hidden)]
+    fn must_keep_running(&self, _: NodeId) -> bool {
+        false
+    }
+
     /// Returns whether an event shows that a server has acknowledged an update.
     #[doc(hidden)]
     fn is_update(_: &Self::Event) -> bool {

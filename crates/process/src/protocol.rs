@@ -90,6 +90,7 @@ impl<P: Program> Process<P> {
             },
             me: out.me(),
             is_server: self.program.is_server(out.me()),
+            must_keep_running: self.program.must_keep_running(out.me()),
             choices: out.choices(),
             actions: Vec::new(),
             is_setup: false,

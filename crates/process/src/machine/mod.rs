@@ -131,6 +131,7 @@ pub(crate) struct Context<'a> {
     /// Whether the step belongs to the setup before a run.
     pub is_setup: bool,
     pub is_server: bool,
+    pub must_keep_running: bool,
 }
 
 impl Context<'_> {
@@ -300,7 +301,7 @@ impl Machine {
         };
         if self.is_timed && model.has_restart_backoff() {
             self.backoff.started = Some(self.now);
-            self.backoff.is_idle = model.slows_idle_restarts();
+            self.backoff.is_idle = model.slows_idle_restarts() && context.must_keep_running;
         }
         (self.may_stop, self.has_failed) = (false, false);
         self.sample_fault_rate(context);

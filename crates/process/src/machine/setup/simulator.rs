@@ -147,6 +147,7 @@ impl<'a> Simulator<'a> {
             actions: Vec::new(),
             is_setup: true,
             is_server: true,
+            must_keep_running: false,
         };
         machine.now = self.now.as_micros();
         handler(machine, &mut context);
