@@ -8,7 +8,7 @@ use splitbrain::engine::NoObserver;
 use splitbrain::report::Note;
 use splitbrain::settings::TimerBound;
 use splitbrain::simulate::{Campaign, Plan, Sampler, SimulationConfig, simulate_with};
-use splitbrain::testing::SimulationOptions;
+use splitbrain::testing::{CheckOptions, SimulationOptions};
 use splitbrain::{
     Invariant, NodeId, Nothing, Outbox, Protocol, RecoveryConfig, Scenario, Units, Verdict, data,
 };
@@ -175,6 +175,40 @@ fn a_step_that_changes_only_the_machine_is_not_said_to_have_no_effect() {
     let checked = Scenario::new("countdown", countdown, 1).invariant(runs).explore();
     let diagram = checked.diagram().unwrap().to_text();
     assert!(diagram.contains("view unchanged"), "{diagram}");
+}
+
+/// Counts its timeouts where a check sees them grow, and may pass them to a machine.
+#[data(Saved)]
+struct Ticker(Option<Countdown>);
+
+impl Protocol for Ticker {
+    type State = (u64, Option<Replayed<Countdown>>);
+    type Message = ();
+    type Timer = ();
+    type Input = Nothing;
+    type Event = Nothing;
+
+    fn start(&self, out: &mut Outbox<Self>) -> Self::State {
+        out.set_timer((), 1.s());
+        (0, self.0.map(Replayed::new))
+    }
+    fn on_message(&self, _: &mut Self::State, _: NodeId, (): (), _: &mut Outbox<Self>) {}
+    fn on_timeout(&self, (ticks, machine): &mut Self::State, (): (), out: &mut Outbox<Self>) {
+        *ticks += 1;
+        machine.iter_mut().for_each(|machine| machine.step(()));
+        out.set_timer((), 1.s());
+    }
+}
+
+#[test]
+fn the_check_of_endless_machines_takes_fewer_steps_than_that_of_a_model() {
+    let options = CheckOptions::new().budget(0.01);
+    let model = Scenario::new("ticks", Ticker(None), 3).check_using(&options).covered;
+    let machines = Scenario::new("ticks", Ticker(Some(TICKING)), 3).check_using(&options);
+    machines.assert_no_violation();
+    let machines = machines.covered;
+    assert!((model.steps / 8..model.steps / 2).contains(&machines.steps), "{model:?} {machines:?}");
+    assert!(machines.states < model.states / 2, "{model:?} {machines:?}");
 }
 
 #[test]
