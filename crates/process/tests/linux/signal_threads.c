@@ -21,6 +21,19 @@ static void *send_own(void *unused) {
     return await_taker(NULL);
 }
 
+// The signal is still for the whole process, but the named thread is preferred.
+static void *send_by_thread_id(void *unused) {
+    SHOW(kill(syscall(SYS_gettid), 0));
+    if (kill(syscall(SYS_gettid), SIGUSR1)) taker = '-';
+    return await_taker(NULL);
+}
+
+static void *queue_by_blocking_thread_id(void *unused) {
+    pthread_sigmask(SIG_BLOCK, &usr1, NULL);
+    if (sigqueue(syscall(SYS_gettid), SIGUSR1, (union sigval){0})) taker = '-';
+    return await_taker(NULL);
+}
+
 static void *send_from_child(void *unused) {
     // `fork` could change this thread's mask, which would let it take the signal.
     if (!syscall(SYS_fork)) _exit(kill(getppid(), SIGUSR1));
@@ -76,6 +89,8 @@ int main(void) {
     sigaddset(&usr1, SIGUSR1);
     signal(SIGUSR1, note);
     show_taker("from a thread", send_own);
+    show_taker("to the id of a thread", send_by_thread_id);
+    show_taker("to the id of a thread that blocks it", queue_by_blocking_thread_id);
     show_taker("from a process", send_from_child);
 
     int status;

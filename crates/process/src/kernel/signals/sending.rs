@@ -86,6 +86,7 @@ impl Kernel {
 
     /// Sends a signal from the current process. The signal 0 only checks that the target exists.
     pub fn send_own_signal(&mut self, target: Target, info: SignalInfo) -> Result {
+        let (thread, target) = self.resolve_thread_id(target);
         let recipients = self.recipients(target);
         if recipients.is_empty() {
             let is_init =
@@ -102,7 +103,7 @@ impl Kernel {
         if info.signal >= FIRST_REAL_TIME {
             self.check_queues(recipients[0], info.code)?;
         }
-        self.send_signal(target, info);
+        self.send_signal_via(thread, target, info);
         let me = self.process().id;
         for process in &mut self.processes.all {
             if process.id != me && recipients.contains(&process.id) {
@@ -110,6 +111,18 @@ impl Kernel {
             }
         }
         Ok(0)
+    }
+
+    /// Returns the preferred thread and the real target. Linux takes the id of any thread for that
+    /// of its process.
+    fn resolve_thread_id(&mut self, target: Target) -> (Option<usize>, Target) {
+        if let Target::Process(id) = target
+            && self.model.routes_signals()
+            && let Some(thread) = self.threads.find(id)
+        {
+            return (Some(id), Target::Process(thread.process));
+        }
+        (None, target)
     }
 
     fn check_queues(&mut self, recipient: usize, code: i32) -> Result<()> {
