@@ -1,6 +1,6 @@
-//! The protocol of the files in `connections/` and `tcp/`, which `.ci/promise tests` compiles with the
-//! old tests. be6c65e9 and 4fd592d5 wrote them with `explore`, or with `simulate_using` and no
-//! shrinking. Never regenerate them.
+//! The protocol of the files in `connections/`, `tcp/` and `revised-tcp/`, which `.ci/promise tests`
+//! compiles with the old tests. be6c65e9, 4fd592d5 and ab1a507a wrote them with `explore`, or with
+//! `simulate_using` and no shrinking. Never regenerate them.
 
 use splitbrain::simulate::SimulationConfig;
 use splitbrain::testing::assert_reproduces;
@@ -72,5 +72,11 @@ fn files_with_connections_reproduce() {
 #[test]
 fn files_with_tcp_reproduce() {
     let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../.ci/saved/tcp");
+    assert_reproduces(folder, &scenarios(Scenario::with_tcp));
+}
+
+#[test]
+fn files_with_revised_tcp_reproduce() {
+    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../.ci/saved/revised-tcp");
     assert_reproduces(folder, &scenarios(Scenario::with_tcp));
 }
