@@ -37,3 +37,11 @@ released! {
     mod splitbrain_async::sync: Mutex RwLock Semaphore;
     mod splitbrain_async::tokio::sync::watch: channel;
 }
+
+// The items that ab1a507a has added.
+released! {
+    mod splitbrain_async::sync: RwLock;
+        impl[T] RwLock<T>: blocking_read_owned blocking_write_owned;
+    mod splitbrain_async::tokio::time: Interval;
+        impl[] Interval: deadline;
+}

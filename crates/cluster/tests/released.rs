@@ -10,3 +10,9 @@ released! {
             has_faults load load_without_faults model path record scenario warnings;
         impl[] Operation: to_json;
 }
+
+// The items that ab1a507a has added.
+released! {
+    mod splitbrain_cluster: Cluster;
+        impl[] Cluster: path_advice;
+}

@@ -13,3 +13,10 @@ released! {
         impl[] RunCounts: describe tenths_per_run;
         impl[] Summary: from_exploration from_simulation of;
 }
+
+// The items that ab1a507a has added.
+released! {
+    mod splitbrain_summary: Overview Summary;
+        impl[] Overview: brief;
+        impl[] Summary: warn;
+}

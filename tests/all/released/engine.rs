@@ -376,3 +376,55 @@ released! {
         enum Assumption: Tcp;
         enum Note: FewRuns UnendedSleeps;
 }
+
+// The items that ab1a507a has added.
+released! {
+    mod splitbrain: Goal Protocol Scenario StateKey Transitions;
+        impl[P: Protocol] Goal<P>: within;
+        impl[X: Protocol] X: describe_event describe_input describe_message describe_state;
+        impl[P: Protocol] Scenario<P>: simulation_config without_clients without_constraint
+            without_input_guard without_timing_assumptions;
+        impl[M: splitbrain::adapters::StaterightModel]
+            Scenario<splitbrain::adapters::StaterightSystem<M>>: from_stateright;
+        impl['a, T: Transitions, A: Fn(&mut T::State) + Send + Sync + 'a] StateKey<'a, T>:
+            new(String, A);
+        impl[X: Transitions] X: ASSUMPTION describe_state state_key;
+    mod splitbrain::adapters: Document Machine StaterightAction StaterightModel StaterightState
+        StaterightSystem;
+        impl[X: Document] X: reopen;
+        impl[X: Machine] X: state_key;
+    mod splitbrain::catalog: AnyModel;
+        impl[] dyn AnyModel: conflicting_bugs play_without_bug recheck_in_detail ruled_out to_svg;
+    mod splitbrain::counterexample: Counterexample;
+        impl[P: splitbrain::Protocol] Counterexample<P>: to_svg;
+    mod splitbrain::engine: AdapterUse Incarnation Pacing StepSummary delegate invisible_character;
+        enum AdapterUse: ClockRead ClockSet CustomKey DebugKey History MachineKey Sealed;
+        struct Incarnation: number clock;
+        struct Pacing: stalls_replies;
+        struct StepSummary: withholds_reply;
+        impl[] AdapterUse: record;
+        impl[] Incarnation: current;
+    mod splitbrain::play: Action Label LiveRun Play StateView save_simulation;
+        enum Action: Crash Restart Wipe Pause Resume Move Heal Clients Request Step;
+        impl[] Label: field(_, _, u8) hidden new source value(_, u8);
+        impl[] LiveRun: MAX_STEPS act actions advance frames menu page save violation;
+        impl[P: splitbrain::Protocol] LiveRun: trace::<P>;
+        impl[] Play: live simulating;
+        impl[] StateView: is_about leading_role me now optional(_, _, u8) role;
+    mod splitbrain::report: Facts Note ProofAdvice ReplayDetails UnreplayableRun;
+        enum Note: ClampedClock DebugKey RuledOut ShortenedRuns SlowerRecovery StateKey StoppedClock
+            WholeStates;
+        struct Facts: unreplayable_run waits_for_slow_runs;
+        struct ProofAdvice: more_states bounds;
+        struct ReplayDetails: diagram advice notes;
+        struct UnreplayableRun: violation panic_site steps;
+    mod splitbrain::simulate: ClampedClock IgnoredBound;
+        enum IgnoredBound: Faults Inputs Time Other;
+        struct ClampedClock: node requested_micros injected_micros skew needed_skew;
+        impl[] ClampedClock: advice;
+        impl[] IgnoredBound: between;
+    mod splitbrain::testing: CheckOptions Checked SimulationOptions;
+        impl[] CheckOptions: known_violation;
+        impl[P: splitbrain::Saved] Checked<P>: assert_no_violation_except_known to_svg;
+        impl[] SimulationOptions: threads time;
+}

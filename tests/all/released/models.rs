@@ -311,3 +311,9 @@ released! {
         impl[] Lsn: next;
         impl[] Store: apply;
 }
+
+// The items that ab1a507a has added.
+released! {
+    mod splitbrain_models::parts::detector: Suspect;
+        impl[] Suspect: label;
+}

@@ -63,3 +63,9 @@ released! {
         impl[T] Segments<T>: get is_empty iter last len new push range shared_with;
         impl[T: Clone] Segments<T>: behind skip truncate;
 }
+
+// The items that ab1a507a has added.
+released! {
+    mod splitbrain_raft: Raft;
+        impl[S: splitbrain_raft::parts::machine::StateMachine] Raft<S>: describe_log;
+}

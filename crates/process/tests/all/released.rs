@@ -57,3 +57,17 @@ released! {
         impl[S: Service] Workload<S>: clients duration interval keys new recovery scenario
             simulation timeout;
 }
+
+// The items that ab1a507a has added.
+released! {
+    mod splitbrain_process: Executable KernelVersion Program sealed;
+        enum KernelVersion: V7;
+        impl[] Executable: missed_programs;
+        impl[] KernelVersion: routes_signals slows_idle_restarts stalls_replies;
+        impl[X: Program] X: must_keep_running;
+    mod splitbrain_process::sealed: Machine Sealed;
+        impl[X: Machine] X: start state_key step view;
+        impl[M: Machine] Sealed<M>: advance advance_to now step view;
+        impl[M: Machine, P: splitbrain::Protocol] Sealed<M>: new::<P> renew::<P>;
+        impl[M: Machine, A: FnOnce(&M) + Send] Sealed<M>: look(_, A);
+}
