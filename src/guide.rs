@@ -61,6 +61,7 @@ macro_rules! links {
                 "refinement" => "specifications.md#refinement",
                 "regression tests" => "verdicts.md#regression-tests",
                 "repeats" => "simulation.md#when-clients-repeat-their-inputs",
+                "warnings" => "warnings.md",
                 "simulation" => "simulation.md",
                 "transactions" => "histories.md#transactions",
                 "unmodified" => "unmodified-programs.md",

@@ -452,7 +452,7 @@ pub(crate) fn restore(
 ) -> Result<(Counterexample, AnyScenario), FileError> {
     let mut file = parse(text, file_name, &*model.codec())?;
     let built = rebuild(model, &file, file_name, file.bug.as_deref())?;
-    if !file.breaks_nothing() {
+    if !file.breaks_nothing() && built.acceptance_named(&file.invariant).is_none() {
         built
             .require_property(&file.invariant)
             .map_err(|reason| FileError::Unknown { place: file_name.to_string(), why: reason })?;

@@ -180,7 +180,7 @@ pub(super) struct Budget {
 }
 
 impl Budget {
-    fn new(scenario: &AnyScenario, factor: f64) -> Budget {
+    pub(super) fn new(scenario: &AnyScenario, factor: f64) -> Budget {
         let has_costly_steps = scenario.protocol.runtime().affordable_states().is_some();
         let cost = if has_costly_steps { PROGRAM_COST } else { 1.0 };
         // The upper limit keeps multiples of the work from overflowing.
@@ -208,7 +208,7 @@ impl Budget {
     ///
     /// A run may take a whole lap. The work of programs depends on their speed, so only the number
     /// of steps limits their runs.
-    fn quota(self, work: u64) -> Quota {
+    pub(super) fn quota(self, work: u64) -> Quota {
         let per_run = match self.has_costly_steps {
             true => UNLIMITED,
             false => (work.min(self.work) / 2).max(self.first_lap),

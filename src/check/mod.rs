@@ -10,6 +10,7 @@
 //! - `report` says what was found, proved and sampled, `gaps` what was not, and `advice` what to
 //!   try next. `summary` is the short form for a pass, and `error` says why there is no report.
 //!   `notes` joins the notes of the engines, and `known` the violations that they have set aside.
+//! - `warnings` says what the scenario of a pass did not ask.
 //! - `fix` turns saved counterexamples into requests, and judges their `confirmed` reports.
 
 mod advice;
@@ -34,9 +35,11 @@ mod search;
 mod state;
 pub(crate) mod summary;
 mod turn;
+pub(crate) mod warnings;
 mod wider;
 
 pub(crate) use error::CheckError;
 pub use model::{ModelCheck, ModelReport};
 pub use request::CheckRequest;
 pub(crate) use scheduler::check_scenario;
+pub use warnings::{WarningRequest, Warnings};

@@ -6,7 +6,8 @@ use crate::catalog::{AnyModel, BugInfo, Engine, Error, Request};
 use crate::check::engines::Check;
 use crate::check::report::{Finding, Report};
 use crate::check::scheduler::Scheduler;
-use crate::check::{CheckError, CheckRequest};
+use crate::check::warnings::{Pass, WarningKind, checks_progress};
+use crate::check::{CheckError, CheckRequest, Warnings};
 use crate::counterexample::finish::Given;
 use crate::observer::Observer;
 use crate::report::limitations::simulated_facts;
@@ -48,6 +49,12 @@ pub struct ModelCheck<'a> {
     /// The scenarios of an [`AnyModel`] that is implemented by hand. They are hidden in its own
     /// methods, so each has one turn without a limit.
     opaque: Range<usize>,
+    /// The full name of the protocol's type of timers.
+    timer_type: &'static str,
+    /// Whether a scenario checks progress, or a warning has said that none does.
+    is_progress_covered: bool,
+    /// The scenario of the last report and its index, if it holds.
+    last_pass: Option<(usize, Pass)>,
 }
 
 impl<'a> ModelCheck<'a> {
@@ -64,7 +71,7 @@ impl<'a> ModelCheck<'a> {
         let bug = selection.bug.as_deref().map(|name| model.bug(name)).transpose()?;
 
         let (mut scenarios, mut systems, mut checks) = (Vec::new(), Vec::new(), Vec::new());
-        let mut skipped_deep = 0;
+        let (mut skipped_deep, mut timer_type, mut is_progress_covered) = (0, "", false);
         for (name, engine) in candidates(model, bug) {
             if engine == Engine::ExploreDeep && !request.deep {
                 skipped_deep += 1;
@@ -79,7 +86,9 @@ impl<'a> ModelCheck<'a> {
 
             let bounds = model.bounds(&named, engine)?;
             systems.push((model.describe(&named)?, engine, bounds));
-            if let Some((scenario, timer_type)) = model.erased(&named) {
+            if let Some((scenario, name_of_type)) = model.erased(&named) {
+                timer_type = name_of_type;
+                is_progress_covered |= checks_progress(&scenario);
                 checks.push(Check::new(scenario, timer_type, narrowed.clone()));
             }
             scenarios.push((named, narrowed));
@@ -89,7 +98,18 @@ impl<'a> ModelCheck<'a> {
         let opaque = checks.len()..scenarios.len();
         let scheduler = Scheduler::new(checks);
         let simulation = request.simulation_setting();
-        Ok(ModelCheck { model, scenarios, systems, skipped_deep, scheduler, simulation, opaque })
+        Ok(ModelCheck {
+            model,
+            scenarios,
+            systems,
+            skipped_deep,
+            scheduler,
+            simulation,
+            opaque,
+            timer_type,
+            is_progress_covered,
+            last_pass: None,
+        })
     }
 
     /// Returns the index of the scenario that has the next turn. Once the check `is_cancelled`, the
@@ -110,13 +130,16 @@ impl<'a> ModelCheck<'a> {
     /// If no turn is left; see [`next_turn`](Self::next_turn).
     #[inline]
     pub fn take_turn(&mut self, observer: &mut dyn Observer) -> Result<Option<ModelReport>, Error> {
+        self.last_pass = None;
         if let Some(index) = self.opaque.next() {
             return self.run_opaque(index, observer).map(Some);
         }
+        let index = self.scheduler.next_turn(false);
         let report = self.scheduler.take_turn(observer).map_err(CheckError::into_catalog_error)?;
-        let Some(Report { declared, simulation, scenario, finding, only, .. }) = report else {
-            return Ok(None);
-        };
+        let Some(report) = report else { return Ok(None) };
+        let pass = report.holds().then(|| report.pass());
+        let Report { declared, simulation, scenario, finding, only, .. } = report;
+        self.last_pass = index.zip(pass);
 
         let mut requests = self.scenarios.iter().map(|(request, _)| request);
         let request = requests.find(|it| it.scenario == declared.name).expect("it was scheduled");
@@ -141,6 +164,20 @@ impl<'a> ModelCheck<'a> {
             }
             Finding::Unfinished(facts) => ModelReport::Unfinished(*facts),
         }))
+    }
+
+    /// Looks for the warnings of the report that the last turn has returned. Only a pass has any.
+    pub fn warnings(&mut self, observer: &mut dyn Observer) -> Warnings {
+        let Some((index, pass)) = self.last_pass.take() else { return Warnings::default() };
+        let mut request = self.scenarios[index].1.clone();
+        request
+            .warnings
+            .allowed
+            .extend(self.is_progress_covered.then_some(WarningKind::NoProgress));
+        let warnings = pass.warnings(self.timer_type, &request, observer);
+        self.is_progress_covered |=
+            warnings.found.iter().any(|it| it.kind() == WarningKind::NoProgress);
+        warnings
     }
 
     /// Checks a scenario to the end, through the model's own methods.

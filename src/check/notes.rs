@@ -50,7 +50,7 @@ impl Search {
 
 impl Note {
     /// Returns whether another engine may have exercised what this note names.
-    pub(super) fn is_about_unexercised(&self) -> bool {
+    pub(crate) fn is_about_unexercised(&self) -> bool {
         matches!(
             self,
             Note::NoInvariant

@@ -18,7 +18,7 @@ use crate::scenario::failure::SimulationSetting;
 use crate::scenario::verdict::{Evidence, Omission};
 use crate::simulate::campaign::sampled_properties;
 use crate::simulate::{Campaign, Simulation};
-use crate::system::untyped::{AnyInvariant, AnyScenario};
+use crate::system::untyped::{AnyInvariant, AnyScenario, TimerUse};
 use crate::util::words::pluralize;
 
 /// How much of a scenario a check covered.
@@ -86,6 +86,8 @@ pub(crate) struct Report {
     pub(crate) effort_to_find: Option<u64>,
     /// Where the violations that were set aside have occurred. `finding` ignores them.
     pub(crate) known: Vec<Occurrences>,
+    /// How the simulated runs have used the timers, if the check simulates.
+    pub(super) timers: Option<TimerUse>,
     /// What to print if the result passes.
     pub(crate) summary: Summary,
 }
@@ -117,6 +119,14 @@ impl Report {
     /// Returns whether the result is inconclusive only because no search of the whole scenario has ended.
     pub(crate) fn lacks_only_proof(&self) -> bool {
         matches!(self.finding, Finding::Explored(_)) && !self.is_violated() && self.gaps.is_empty()
+    }
+
+    pub(super) fn holds(&self) -> bool {
+        match &self.finding {
+            Finding::Explored(explored) => explored.verdict.holds(),
+            Finding::Simulated(_, simulated) => simulated.verdict.holds(),
+            Finding::Unfinished(_) => false,
+        }
     }
 
     pub(super) fn is_violated(&self) -> bool {
@@ -162,6 +172,7 @@ impl CheckState {
             gaps,
             effort_to_find,
             known: self.known_occurrences(),
+            timers: self.sampling.as_ref().map(Sampling::timers),
             summary: self.summary(),
         }
     }

@@ -1,6 +1,7 @@
 //! The settings of a check. Tests, the command line and `check-raft` convert their options to them.
 
 use crate::catalog::Engine;
+use crate::check::WarningRequest;
 use crate::explore::Limits;
 use crate::scenario::DETERMINISTIC;
 use crate::scenario::failure::SimulationSetting;
@@ -44,6 +45,8 @@ pub struct CheckRequest {
     pub deep: bool,
     /// Whether to finish a model's other scenarios after a violation.
     pub keep_going: bool,
+    /// Which warnings to look for after a pass.
+    pub warnings: WarningRequest,
 }
 
 impl Default for CheckRequest {
@@ -64,6 +67,7 @@ impl Default for CheckRequest {
             repeats: None,
             deep: false,
             keep_going: false,
+            warnings: WarningRequest::default(),
         }
     }
 }

@@ -23,7 +23,7 @@ use crate::simulate::campaign::{Extras, left_to_search, sampled_properties, simu
 use crate::simulate::plan::injectable::not_injected;
 use crate::simulate::run::recovery_check::checks_liveness;
 use crate::simulate::{Campaign, FaultKinds, Plans, Sampler, Simulation, Tally};
-use crate::system::untyped::{AnyProtocol, AnyScenario};
+use crate::system::untyped::{AnyProtocol, AnyScenario, TimerUse};
 use crate::util::parallel::max_threads;
 
 /// A series counts up from its first seed. These are the distances between the first seeds of two
@@ -36,7 +36,7 @@ const LONG_RUN_FACTOR: u64 = 10;
 
 /// Returns how much more a step costs than that of a model, given the wrappers that the first search has
 /// met. Without this, the check of a real crate would last until its time limit.
-fn step_cost(scenario: &AnyScenario) -> u64 {
+pub(super) fn step_cost(scenario: &AnyScenario) -> u64 {
     let usage = scenario.protocol.usage();
     if !scenario.is_model() {
         1
@@ -391,6 +391,13 @@ impl Sampling {
         let mut tally = Tally::default();
         self.results().for_each(|simulated| tally.add(&simulated.tally));
         tally.occurred()
+    }
+
+    /// Returns how the runs have used the timers of a model.
+    pub(super) fn timers(&self) -> TimerUse {
+        let mut timers = TimerUse::default();
+        self.results().for_each(|simulated| timers.merge(&simulated.fitted.timers));
+        timers
     }
 
     pub(super) fn sends_scripts_once(&self) -> bool {

@@ -21,6 +21,10 @@ pub(crate) struct Summary {
     pub(crate) assumptions: Vec<Note>,
     /// The notes of the report that this summary makes redundant.
     pub(crate) replaced: Vec<Note>,
+    /// Whether the search has left nothing to the simulation.
+    pub(crate) is_proved: bool,
+    /// Whether no budget can end that search.
+    pub(crate) grows_forever: bool,
 }
 
 impl CheckState {
@@ -37,6 +41,8 @@ impl CheckState {
             sampled: self.sampled_lines(),
             assumptions,
             replaced,
+            is_proved: self.is_proved(),
+            grows_forever: self.main.is_too_large() && self.grows_forever(),
         }
     }
 

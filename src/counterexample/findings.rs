@@ -7,6 +7,7 @@ use crate::counterexample::{Counterexample, FoundBy};
 use crate::explore::{Exploration, Found};
 use crate::observer::Observer;
 use crate::scenario::failure::{FailureFacts, SimulationSetting};
+use crate::scenario::reason_format::Markers;
 use crate::scenario::unreplayable::UnreplayableRun;
 use crate::scenario::verdict::{Evidence, Omission};
 use crate::scenario::{DETERMINISTIC, Violation};
@@ -17,7 +18,7 @@ use crate::shrink::{EarlyStop, Effort, Minimality, Origin, SHORT_TRACE};
 use crate::simulate::campaign::sequel::Sequel;
 use crate::simulate::{Failure, Plans, Rerun, RunId, Simulation, StallKind};
 use crate::system::LivenessViolation;
-use crate::system::untyped::AnyScenario;
+use crate::system::untyped::{AnyScenario, AnyStep};
 
 /// Returns the counterexamples of the first `max` violations of a search that are confirmed.
 /// `searched` is the scenario of that search.
@@ -56,15 +57,7 @@ fn finish_found(
     given: Given<'_>,
     observer: &mut dyn Observer,
 ) -> Result<Finished, Refusal> {
-    let mut candidate = Candidate {
-        facts: FailureFacts::of(searched, &found.violation()),
-        nodes: searched.nodes,
-        run: FailingRun::Trace(found.trace.clone()),
-        found_by: FoundBy::Explore,
-        minimality: Minimality::AsFound,
-        origin: None,
-        extra_faults: ExtraFaults::default(),
-    };
+    let mut candidate = searched_candidate(found.trace.clone(), &found.violation(), searched);
 
     // A breadth-first search of all paths from the initial state leaves nothing to shrink.
     let has_discarded = |omission: &Omission| matches!(omission, Omission::UnsoundReduction(_));
@@ -84,6 +77,33 @@ fn finish_found(
         finished.file.minimality = Minimality::LocallyMinimal;
     }
     Ok(finished)
+}
+
+/// Finishes and shrinks a trace that was derived from one of a search.
+pub(crate) fn finish_derived(
+    trace: Vec<AnyStep>,
+    violation: &Violation,
+    given: Given<'_>,
+    observer: &mut dyn Observer,
+) -> Result<Finished, Refusal> {
+    let candidate = searched_candidate(trace, violation, given.scenario);
+    finish(candidate, given, Some(Effort::default()), observer)
+}
+
+fn searched_candidate(
+    trace: Vec<AnyStep>,
+    violation: &Violation,
+    searched: &AnyScenario,
+) -> Candidate {
+    Candidate {
+        facts: FailureFacts::of(searched, violation),
+        nodes: searched.nodes,
+        run: FailingRun::Trace(trace),
+        found_by: FoundBy::Explore,
+        minimality: Minimality::AsFound,
+        origin: None,
+        extra_faults: ExtraFaults::default(),
+    }
 }
 
 /// Returns whether a trace of a full search is the shortest that violates its invariant.
@@ -243,7 +263,7 @@ pub(crate) fn finish_file(
         }
         _ => None,
     };
-    let effort_to_find = file.markers().effort_to_find;
+    let Markers { crashes_excluded, effort_to_find, .. } = file.markers();
     let own = ExtraFaults::default().with_steps(scenario, &file.steps);
     let candidate = Candidate {
         facts,
@@ -254,7 +274,8 @@ pub(crate) fn finish_file(
         extra_faults: origin.as_ref().map_or(own, |it| own.with_simulated(scenario, &it.plan)),
         origin,
     };
-    finish(candidate, Given { scenario, effort_to_find, ..given }, effort, observer)
+    let given = Given { scenario, effort_to_find, crashes_excluded, ..given };
+    finish(candidate, given, effort, observer)
 }
 
 /// Finishes a new occurrence of the failure of `saved`, without shrinking it.

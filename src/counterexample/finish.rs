@@ -25,6 +25,8 @@ pub(crate) struct Given<'a> {
     pub(crate) simulation: SimulationSetting,
     /// The number of runs that the failure took to find, if a check has tried several seeds.
     pub(crate) effort_to_find: Option<u64>,
+    /// Whether a short check has let the nodes crash that the user's scenario excludes.
+    pub(crate) crashes_excluded: bool,
     /// The violations that the options list as known.
     pub(crate) known: &'a [KnownViolation],
 }
@@ -36,6 +38,7 @@ impl<'a> Given<'a> {
             scenario,
             simulation: SimulationSetting::AsDeclared,
             effort_to_find: None,
+            crashes_excluded: false,
             known: &[],
         }
     }
@@ -222,6 +225,7 @@ fn record(
         FailingRun::Stall(run) => (Vec::new(), Some(run)),
     };
     let markers = Markers {
+        crashes_excluded: given.crashes_excluded,
         loses_in_flight: needs_implicit_loss(&facts, &steps, scenario, observer),
         later: later_faults(&facts, &steps, scenario, observer),
         effort_to_find: given.effort_to_find,

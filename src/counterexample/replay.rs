@@ -21,6 +21,7 @@ impl<P: Protocol> Counterexample<P> {
         let smaller = scenario.with_nodes(self.nodes);
         let mut restored = smaller.configured(&self.protocol);
         restored.links = self.links;
+        restored.add_acceptance_named(&self.invariant);
         restored.bug.clone_from(&self.bug);
         restored.parameters.clone_from(&self.parameters);
         self.with_recorded_faults(&restored).into_owned()

@@ -17,6 +17,7 @@ use crate::protocol::connections::Outage;
 use crate::protocol::panic_site::{self, message_of};
 use crate::protocol::watchdog::{Call, Cause};
 use crate::protocol::{Delay, NodeId, Outbox, Protocol};
+use crate::util::shape::leading_name;
 
 // Saved reasons contain these markers, so they are frozen. `Panicked` is a released type, and
 // has no other place for the source of a panic.
@@ -64,6 +65,15 @@ pub enum Occurrence<P: Protocol> {
     Restart,
     /// The node restarts with an empty disk, from [`Protocol::start`].
     Wiped,
+}
+
+/// A part of a protocol that a check disables, to see whether any property notices.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Knockout {
+    /// Setting a timer of the variant with this name has no effect.
+    Timer(&'static str),
+    /// This node restarts with an empty disk.
+    State(NodeId),
 }
 
 /// The message of a panic in a handler or a goal.
@@ -186,6 +196,9 @@ impl<P: Protocol> Node<P> {
                 node.up = false;
                 node.timers.clear();
             }),
+            Occurrence::Restart if out.knockout == Some(Knockout::State(me)) => {
+                self.handle(protocol, me, Occurrence::Wiped, out);
+            }
             Occurrence::Restart => self.with_outbox(me, out, |node, out| {
                 let _restarting = Restarting::after(&node.state);
                 let call = Call::begin(protocol, (me, me), Cause::Restart, &());
@@ -308,7 +321,10 @@ impl<P: Protocol> Node<P> {
     }
 
     /// Applies the handler's timer changes in order, and keeps the list sorted.
-    fn set_timers(&mut self, out: &Outbox<P>) {
+    fn set_timers(&mut self, out: &mut Outbox<P>) {
+        if let Some(Knockout::Timer(kind)) = out.knockout {
+            out.timers.retain(|(timer, _)| leading_name(&format!("{timer:?}")) != kind);
+        }
         // An iterator costs several calls in an unoptimised crate.
         let mut changes = out.timers.as_slice();
         while let [(timer, delay), later @ ..] = changes {

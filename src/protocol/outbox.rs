@@ -6,6 +6,7 @@ use crate::protocol::choices::{Choice, Choices};
 use crate::protocol::cluster::ConstraintPredicate;
 use crate::protocol::connections::handles::Handles;
 use crate::protocol::disk::{Disk, LostWrites};
+use crate::protocol::node::Knockout;
 use crate::protocol::{Chooser, Data, Delay, NodeId, Protocol, Span};
 
 /// A handler's interface to its environment: it sends messages, sets timers, emits events and makes
@@ -91,6 +92,8 @@ pub struct Outbox<P: Protocol> {
     /// other.
     pub(crate) keeps_initial_states: bool,
     pub(crate) initial_states: Option<Vec<P::State>>,
+    /// What a check has disabled in the protocol. Inner outboxes do not inherit it.
+    pub(crate) knockout: Option<Knockout>,
     /// The node's connections, if it has any.
     pub(super) handles: Option<Box<Handles>>,
     /// The outbox of an inner protocol, kept for reuse.
@@ -114,6 +117,7 @@ impl<P: Protocol> Outbox<P> {
             constraint: None,
             keeps_initial_states: false,
             initial_states: None,
+            knockout: None,
             handles: None,
             inner: None,
         }

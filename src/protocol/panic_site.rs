@@ -56,7 +56,7 @@ pub(super) fn record(panic: &PanicHookInfo<'_>) {
     });
 }
 
-pub(super) fn message_of(payload: &(dyn Any + Send)) -> &str {
+pub(crate) fn message_of(payload: &(dyn Any + Send)) -> &str {
     let formatted = || payload.downcast_ref::<String>().map(String::as_str);
     payload.downcast_ref().copied().or_else(formatted).unwrap_or("a panic without a sentence")
 }

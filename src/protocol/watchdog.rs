@@ -91,6 +91,8 @@ thread_local! {
     /// A large state that this thread has just measured, while it evaluates its interrupt.
     static MEASURED: Cell<Option<(NodeId, u64)>> = const { Cell::new(None) };
     static IS_WATCHDOG: Cell<bool> = const { Cell::new(false) };
+    /// What the interrupt that the watchdog has just evaluated says about its work.
+    static CONTEXT: Cell<Option<String>> = const { Cell::new(None) };
 }
 
 impl Local {
@@ -231,6 +233,17 @@ pub(crate) fn is_asking() -> bool {
     IS_WATCHDOG.get() || large_state().is_some()
 }
 
+/// Returns `limits`, with a sentence for the report of a handler that hangs under them. An interrupt
+/// reaches every thread that works for its engine.
+pub(crate) fn with_context(limits: Interrupt, context: String) -> Interrupt {
+    Interrupt::when(move || {
+        if IS_WATCHDOG.get() {
+            CONTEXT.set(Some(context.clone()));
+        }
+        limits.reason()
+    })
+}
+
 /// Receives the discriminant of an enum, and keeps 13 bits of it.
 struct Variant(u64);
 
@@ -328,15 +341,17 @@ fn report(slot: &Slot, kind: u64, call: u64, seconds: u32, limit: u32) {
     };
     // `cargo test` captures `eprintln!` and would lose it at the exit, but not a direct write.
     let print = |text: String| drop(std::io::stderr().write_all(text.as_bytes()));
+    let reason = (slot.interrupt)().reason();
+    let context = CONTEXT.take().map(|sentence| format!(" {sentence}")).unwrap_or_default();
     if seconds == limit {
         print(format!(
             "\nwarning: {handler} has not returned for {seconds} s. It may loop forever, or block \
-             its thread. Set {LIMIT_ENV_VAR} to change this limit (0 for none).\n"
+             its thread. Set {LIMIT_ENV_VAR} to change this limit (0 for none).{context}\n"
         ));
-    } else if let Some(reason) = (slot.interrupt)().reason() {
+    } else if let Some(reason) = reason {
         print(format!(
             "\ninconclusive: {reason}; {handler} has not returned for {seconds} s. A thread cannot \
-             be stopped, so the program exits.\n"
+             be stopped, so the program exits.{context}\n"
         ));
         std::process::exit(INCONCLUSIVE);
     }

@@ -406,19 +406,11 @@ impl fmt::Display for Note {
                 "this run violates `{name}` only if timers drift from their delays after faults \
                  stop, as RecoveryConfig::overtaken allows"
             ),
-            Note::UnfiredTimers(kinds) => {
-                let names = kinds.iter().map(|kind| if kind.is_empty() { "_" } else { kind });
-                let timers = match kinds[..] {
-                    [""] => "a timer".to_string(),
-                    [_] => format!("the timer {}", quote_all(names)),
-                    _ => format!("the timers {}", quote_all(names)),
-                };
-                write!(
-                    f,
-                    "simulated runs set {timers}, which never fired; SimulationConfig::lasts makes \
-                     them longer"
-                )
-            }
+            Note::UnfiredTimers(kinds) => write!(
+                f,
+                "simulated runs set {}, which never fired; SimulationConfig::lasts makes them longer",
+                name_timers(kinds)
+            ),
             Note::UnendedSleeps(sleeps) => {
                 write!(f, "in simulated runs, {} never fired", sleeps.join(" and "))
             }
@@ -463,6 +455,16 @@ impl fmt::Display for Note {
             ),
             Note::Advice(text) | Note::Other(text) => f.write_str(text),
         }
+    }
+}
+
+/// Names kinds of timer in a sentence.
+pub(crate) fn name_timers(kinds: &[&str]) -> String {
+    let names = kinds.iter().map(|kind| if kind.is_empty() { "_" } else { kind });
+    match kinds {
+        [""] => "a timer".to_string(),
+        [_] => format!("the timer {}", quote_all(names)),
+        _ => format!("the timers {}", quote_all(names)),
     }
 }
 

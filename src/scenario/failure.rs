@@ -162,6 +162,9 @@ impl FailureFacts {
         if self.lacks_later_faults(&scenario) {
             self.add_later_faults(scenario.to_mut());
         }
+        if self.lacks_crashes(&scenario) {
+            scenario.to_mut().allow_excluded_crashes(None);
+        }
         if self.recovery(&scenario).is_some() && (self.assumes_loss || self.loses_in_flight()) {
             self.change_rules(scenario.to_mut(), |rules| rules.despite_loss = true);
         }
@@ -175,12 +178,16 @@ impl FailureFacts {
         scenario: &Scenario<P>,
     ) -> Option<Scenario<P>> {
         let lacks_loss = self.lacks_loss_in_flight(scenario);
-        if !lacks_loss && !self.lacks_cuts(scenario) && !self.lacks_later_faults(scenario) {
+        let lacks_others = self.lacks_cuts(scenario) || self.lacks_later_faults(scenario);
+        if !lacks_loss && !lacks_others && !self.lacks_crashes(scenario) {
             return None;
         }
 
         let mut wider = self.with_cuts(scenario).into_owned();
         self.add_later_faults(&mut wider);
+        if self.lacks_crashes(scenario) {
+            wider.allow_excluded_crashes(None);
+        }
         if lacks_loss {
             self.change_rules(&mut wider, |rules| rules.despite_loss = true);
             wider.lost_only_when_down = false;
@@ -221,6 +228,10 @@ impl FailureFacts {
         };
         // Connections have their own rules for loss.
         is_missing && !scenario.has_connections()
+    }
+
+    fn lacks_crashes<P: Protocol>(&self, scenario: &Scenario<P>) -> bool {
+        self.markers.crashes_excluded && scenario.may_crash.is_some()
     }
 
     fn lacks_later_faults<P: Protocol>(&self, scenario: &Scenario<P>) -> bool {

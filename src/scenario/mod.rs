@@ -10,6 +10,7 @@
 //! - `monitor`: the state of history invariants; `incremental`: faster checks for simulation.
 //! - `refinement`: mappings to a specification; `append_only_log`: a ready-made specification.
 //! - `recovery`: the assumptions after faults stop; `responses`: the obligations to meet then.
+//! - `acceptance`: the property that a scripted input is accepted again then.
 //! - `simulation`: the fault and workload settings of a simulation; `clients`: what its clients send next.
 //! - `byzantine`, `connections`: the wrappers of a protocol; `wrapped`: what they share.
 //! - `cuts`: the links that stay cut after faults stop.
@@ -29,6 +30,7 @@ mod constructors;
 mod builder;
 pub(crate) mod invariant;
 
+pub(crate) mod acceptance;
 pub(crate) mod append_only_log;
 pub(crate) mod audit;
 pub(crate) mod bounds;
@@ -400,6 +402,13 @@ impl<P: Protocol> Scenario<P> {
     pub(crate) fn can_crash(&self, node: NodeId) -> bool {
         self.may_crash.as_ref().is_none_or(|nodes| nodes.contains(&node))
             && !self.is_byzantine_node(node)
+    }
+
+    /// Replaces `may_crash` with `nodes`, and allows at least one crash and one restart.
+    pub(crate) fn allow_excluded_crashes(&mut self, nodes: Option<Vec<NodeId>>) {
+        self.may_crash = nodes;
+        self.faults.crashes = self.faults.crashes.max(1);
+        self.faults.restarts = self.faults.restarts.max(1);
     }
 
     /// Returns the initial reading of the clock of `node`, if it has one.

@@ -24,6 +24,7 @@ pub(crate) const NONDETERMINISM: &str = "the handler of `";
 const PANIC: &str = " panicked: ";
 const NOT_LINEARIZABLE: &str = " cannot be placed: ";
 const SIGNATURE: &str = " [signature ";
+const EXCLUDED_CRASH: [(bool, &str); 1] = [(true, " [with crashes of any node]")];
 /// It comes before the faults that follow it in time.
 const LOSS_IN_FLIGHT: [(bool, &str); 1] = [(true, " [with drops]")];
 const EFFORT: (&str, &str) = (" [simulation: found after ", " runs]");
@@ -93,6 +94,8 @@ pub(crate) struct MarkedReason<'a> {
 /// What only the check that has found a failure knows, in the order of the markers.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Markers {
+    /// Whether a short check has crashed a node that `may_crash` excludes.
+    pub(crate) crashes_excluded: bool,
     /// Whether a violation of `converges` needs the loss of the messages in flight.
     pub(crate) loses_in_flight: bool,
     pub(crate) later: LaterFaults,
@@ -114,10 +117,17 @@ impl MarkedReason<'_> {
         };
         let (rest, effort_to_find) = effort().unwrap_or((rest, None));
         let (rest, later) = strip(rest, &LATER_FAULTS);
-        let (text, loses_in_flight) = strip(rest, &LOSS_IN_FLIGHT);
+        let (rest, loses_in_flight) = strip(rest, &LOSS_IN_FLIGHT);
+        let (text, crashes_excluded) = strip(rest, &EXCLUDED_CRASH);
         MarkedReason {
             text,
-            markers: Markers { loses_in_flight, later, effort_to_find, simulation },
+            markers: Markers {
+                crashes_excluded,
+                loses_in_flight,
+                later,
+                effort_to_find,
+                simulation,
+            },
         }
     }
 
@@ -137,8 +147,10 @@ impl fmt::Display for MarkedReason<'_> {
         fn marker<T: PartialEq>(value: T, markers: &[(T, &'static str)]) -> &'static str {
             markers.iter().find(|(marked, _)| *marked == value).map_or("", |(_, marker)| marker)
         }
-        let Markers { loses_in_flight, later, effort_to_find, simulation } = self.markers;
+        let Markers { crashes_excluded, loses_in_flight, later, effort_to_find, simulation } =
+            self.markers;
         f.write_str(self.text)?;
+        f.write_str(marker(crashes_excluded, &EXCLUDED_CRASH))?;
         f.write_str(marker(loses_in_flight, &LOSS_IN_FLIGHT))?;
         f.write_str(marker(later, &LATER_FAULTS))?;
         if let Some(runs) = effort_to_find {

@@ -17,7 +17,7 @@ use crate::simulate::counts::{Count, Counter, Counts};
 use crate::simulate::revision::Revision;
 use crate::simulate::{Fault, Outcome, ProgramFault};
 use crate::system::Unaccepted;
-use crate::system::untyped::TimerUse;
+use crate::system::untyped::{TimerStage, TimerUse};
 
 const HOLD: u8 = b'h';
 const STALL: u8 = b's';
@@ -198,7 +198,7 @@ impl CampaignState {
         let mut timers = TimerUse::default();
         self.marks.retain(|mark, _| {
             let kind = mark.strip_prefix(UNFIRED);
-            timers.0.extend(kind.map(|kind| (intern(kind), false)));
+            timers.0.extend(kind.map(|kind| (intern(kind), TimerStage::Set)));
             kind.is_none()
         });
         timers

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use crate::check::known::Occurrences;
 use crate::check::report::{Finding, Report};
-use crate::check::{CheckRequest, check_scenario};
+use crate::check::{CheckRequest, Warnings, check_scenario};
 use crate::counterexample::finish::Given;
 use crate::counterexample::{Counterexample, FoundBy};
 use crate::protocol::{Protocol, Saved};
@@ -21,7 +21,7 @@ use crate::testing::error::TestError;
 use crate::testing::outcome::{Details, FinishedFinding, Outcome, Source};
 use crate::testing::pass::PassReport;
 use crate::testing::progress::TestObserver;
-use crate::testing::{Checked, LimitReached, SimulationOptions};
+use crate::testing::{Checked, LimitReached, SimulationOptions, WarningKind};
 use crate::util::words::to_strings;
 
 /// The time after which the default budget counts as spent, however slow the handlers are.
@@ -30,6 +30,9 @@ const DEFAULT_TIME: Duration = Duration::from_secs(300);
 /// The environment variables that replace the default seed and budget.
 const SEED_ENV_VAR: &str = "SPLITBRAIN_SEED";
 const BUDGET_ENV_VAR: &str = "SPLITBRAIN_BUDGET";
+
+const KNOCKOUTS_ADVICE: &str =
+    "CheckOptions::knockouts tests whether any property needs each timer and each disk";
 
 /// # The default check
 // With the bound on each method, the compiler's error says what to write.
@@ -48,6 +51,9 @@ impl<P: Protocol> Scenario<P> {
     /// Clients send each scripted input once, unless the [simulation settings](Scenario::simulation)
     /// have retries, a progress goal, or `repeats(true)` without `fault_kinds`; see
     /// [`CheckOptions::repeats`]. A scenario with a [prefix](Scenario::after) is only searched.
+    ///
+    /// A pass also has [warnings](Checked::warnings) of what the scenario did not ask. The short
+    /// checks for them add a few seconds to a proof.
     ///
     /// To look further, set `SPLITBRAIN_BUDGET` to a multiple of the budget, or `SPLITBRAIN_SEED` to
     /// another seed.
@@ -101,6 +107,7 @@ pub struct CheckOptions {
     seed: Option<u64>,
     budget: Option<f64>,
     known: Vec<KnownViolation>,
+    denies_warnings: bool,
 }
 
 impl CheckOptions {
@@ -195,6 +202,38 @@ impl CheckOptions {
         self
     }
 
+    /// Allows the [warning](WarningKind) with this name, such as `"no-progress"`. It is then not
+    /// reported, and its short check is skipped.
+    ///
+    /// # Panics
+    /// If no warning has this name.
+    #[track_caller]
+    pub fn allow(mut self, warning: &str) -> Self {
+        match warning.parse::<WarningKind>() {
+            Ok(kind) => self.request.warnings.allowed.push(kind),
+            Err(why) => panic!("{why}"),
+        }
+        self
+    }
+
+    /// Makes [`assert_holds`](Checked::assert_holds) and
+    /// [`assert_no_violation`](Checked::assert_no_violation) fail if there is a warning that is not
+    /// [allowed](Self::allow). The verdict stays the same.
+    pub fn deny_warnings(self) -> Self {
+        CheckOptions { denies_warnings: true, ..self }
+    }
+
+    /// Tests the properties after a pass, with *knockouts*: one kind of timer never fires, or one node
+    /// forgets everything when it restarts. If no property notices, a warning says so. Either the
+    /// protocol does not need that part, or a property is missing.
+    ///
+    /// Each knockout gets a hundredth of the budget, and never less than that of the default.
+    #[doc(alias = "mutation")]
+    pub fn knockouts(mut self) -> Self {
+        self.request.warnings.knockouts = true;
+        self
+    }
+
     /// Returns a copy of the scenario in which all engines continue past the known violations.
     fn setting_aside(&self, scenario: &AnyScenario) -> Result<AnyScenario, TestError> {
         for KnownViolation { invariant, .. } in &self.known {
@@ -220,6 +259,7 @@ impl CheckOptions {
             "a positive number, such as 10",
             is_budget,
         )?;
+        request.warnings.short_checks = true;
         request.seed = seed.unwrap_or(request.seed);
         request.budget = budget.unwrap_or(request.budget);
         let observer = self.observer(name, &mut request);
@@ -277,6 +317,7 @@ fn run_check(
     let report = report.map_err(|error| TestError::of_check(&scenario.name, error))?;
 
     let lacks_only_proof = report.lacks_only_proof();
+    let passed = report.pass();
     let Report { simulation, effort_to_find, .. } = report;
     let given =
         Given { simulation, effort_to_find, known: &options.known, ..Given::new(&report.declared) };
@@ -295,13 +336,31 @@ fn run_check(
     add_notes(&mut finding, options, &request);
     add_known(&mut finding, &report.known, scenario);
 
-    let further = match observer.limits.reached() {
-        Some(LimitReached::Time(_)) => "CheckOptions::time allows more time".to_string(),
-        _ => options.advice_after_pass(&request),
+    let mut further = Vec::new();
+    let holds = finding.details.verdict_except_known.holds();
+    if !holds {
+        further.push(match observer.limits.reached() {
+            Some(LimitReached::Time(_)) => "CheckOptions::time allows more time".to_string(),
+            _ => options.advice_after_pass(&request),
+        });
+    }
+    if !request.warnings.knockouts && passed.may_have_knockouts() {
+        further.push(KNOCKOUTS_ADVICE.to_string());
+    }
+
+    let warnings = match holds || lacks_only_proof {
+        true => passed.warnings(timer_type, &request, observer),
+        false => Warnings::default(),
     };
     let has_known = report.known.iter().any(|known| known.first.is_some());
-    let pass =
-        PassReport { summary: report.summary, bounds: scenario.in_words(), further, has_known };
+    let pass = PassReport {
+        summary: report.summary,
+        bounds: scenario.in_words(),
+        further,
+        has_known,
+        warnings,
+        denies_warnings: options.denies_warnings,
+    };
     let source = Source::Check { lacks_only_proof, pass };
     Ok(Outcome { finding, covered, source })
 }

@@ -10,12 +10,13 @@ use crate::scenario::Scenario;
 use crate::scenario::facts::Facts;
 use crate::scenario::verdict::Verdict;
 use crate::system::untyped::{AnyProtocol, AnyScenario};
-use crate::testing::CheckSize;
 use crate::testing::coverage::describe_coverage;
 use crate::testing::engines::run_simulation;
 use crate::testing::failure::{Novelty, save_and_describe};
 use crate::testing::outcome::{Details, Outcome, Source};
 use crate::testing::progress::print_uncaptured;
+use crate::testing::warnings::describe_denial;
+use crate::testing::{CheckSize, Warning};
 
 /// The result of [`Scenario::check`], [`Scenario::explore`] or [`Scenario::simulate`]. Call
 /// [`assert_holds`](Checked::assert_holds), [`assert_no_violation`](Checked::assert_no_violation) or
@@ -118,7 +119,7 @@ impl<P: Saved> Checked<P> {
     ///
     /// If a bound cut behaviours off from a temporal property, a refinement was checked for safety
     /// only, a timer may wait forever for a crashed node, or a check has too few simulated runs, one
-    /// line says so even without `--nocapture`.
+    /// line says so even without `--nocapture`. So does each [warning](Checked::warnings).
     ///
     /// For an example, see [`Checked`](Checked#example).
     ///
@@ -205,6 +206,19 @@ impl<P: Saved> Checked<P> {
         &self.details.facts
     }
 
+    /// Returns the warnings of a [`check`](Scenario::check) that passes: what its scenario did not ask.
+    /// They do not affect the verdict. The assertions print them even without `--nocapture`, and save
+    /// their traces in `target/splitbrain/warnings`.
+    ///
+    /// [`CheckOptions::allow`](super::CheckOptions::allow) turns one off, and
+    /// [`deny_warnings`](super::CheckOptions::deny_warnings) makes them fail the test.
+    pub fn warnings(&self) -> &[Warning] {
+        match &self.source {
+            Source::Check { pass, .. } => &pass.warnings.found,
+            Source::Exploration { .. } | Source::Simulation { .. } => &[],
+        }
+    }
+
     /// Returns the coverage of the search, if
     /// [`ExploreOptions::coverage`](crate::explore::ExploreOptions::coverage) has asked for it.
     /// Assertions print it, for `--nocapture`.
@@ -239,18 +253,13 @@ impl<P: Saved> Checked<P> {
         if verdict.holds() || !self.lacks_only_proof(verdict) {
             return self.assert_pass(verdict);
         }
-        print_uncaptured(&self.pass_text(verdict));
+        self.print_pass(verdict);
     }
 
     #[track_caller]
     fn assert_pass(&self, verdict: &Verdict) {
         if verdict.holds() {
-            let name = &self.scenario.name;
-            eprint!("{}", self.pass_text(verdict));
-            if !self.details.caveats.is_empty() {
-                print_uncaptured(&format!("{name}: {}\n", self.details.caveats.join("; ")));
-            }
-            return;
+            return self.print_pass(verdict);
         }
 
         let outcome = match &self.counterexample {
@@ -270,11 +279,33 @@ impl<P: Saved> Checked<P> {
             && matches!(self.source, Source::Check { lacks_only_proof: true, .. })
     }
 
-    fn pass_text(&self, verdict: &Verdict) -> String {
-        let Source::Check { pass, .. } = &self.source else {
-            return format!("{verdict}{}\nscenario {}\n", self.notes(), self.details.headline);
-        };
-        pass.render(&self.scenario.name, verdict.holds(), &self.details.facts.notes)
+    /// Prints a pass. Of a proof, only the caveats and the warnings show without `--nocapture`.
+    #[track_caller]
+    fn print_pass(&self, verdict: &Verdict) {
+        let (name, holds) = (&self.scenario.name, verdict.holds());
+        match &self.source {
+            Source::Check { pass, .. } => {
+                let result = pass.result_and_warnings(name, holds);
+                if pass.denies_warnings && !self.warnings().is_empty() {
+                    panic!("{}", describe_denial(&result, self.warnings()));
+                }
+                let coverage = pass.coverage(&self.details.facts.notes);
+                match holds {
+                    false => print_uncaptured(&(result + &coverage)),
+                    true if pass.has_warnings() => {
+                        print_uncaptured(&result);
+                        eprint!("{coverage}");
+                    }
+                    true => eprint!("{result}{coverage}"),
+                }
+            }
+            Source::Exploration { .. } | Source::Simulation { .. } => {
+                eprintln!("{verdict}{}\nscenario {}", self.notes(), self.details.headline);
+            }
+        }
+        if holds && !self.details.caveats.is_empty() {
+            print_uncaptured(&format!("{name}: {}\n", self.details.caveats.join("; ")));
+        }
     }
 
     /// Returns the violation of `invariant` that the simulation finds with fewer kinds of run.

@@ -25,9 +25,17 @@ const MAX_PLAY_TIME: Duration = Duration::from_secs(10);
 
 /// Saves a counterexample under a free name.
 pub(super) fn save(scenario: &AnyScenario, file: &Counterexample) -> Result<PathBuf, FileError> {
+    save_as(scenario, file, &output_folder(), &file_stem(&file.scenario, &file.invariant))
+}
+
+/// Saves a counterexample in `folder`, under the first free name that starts with `stem`.
+pub(super) fn save_as(
+    scenario: &AnyScenario,
+    file: &Counterexample,
+    folder: &Path,
+    stem: &str,
+) -> Result<PathBuf, FileError> {
     // Tests of other bugs, settings or engines may share the name, and run at the same time.
-    let folder = output_folder();
-    let stem = file_stem(&file.scenario, &file.invariant);
     let name = |n: u64| if n == 1 { format!("{stem}.json") } else { format!("{stem}-{n}.json") };
     let paths = (1..).map(|n| folder.join(name(n)));
     write_to_first_free(paths, &file.text_in(scenario)?)
@@ -128,7 +136,7 @@ pub(super) fn keep_command(file: &Counterexample, saved: &Path, folder: &str) ->
 }
 
 /// Names the files of a counterexample.
-fn file_stem(scenario: &str, invariant: &str) -> String {
+pub(super) fn file_stem(scenario: &str, invariant: &str) -> String {
     portable(&format!("{scenario}-{invariant}"))
 }
 
@@ -165,9 +173,16 @@ fn package_folder() -> PathBuf {
 /// Returns the folder for counterexamples of failed checks: `SPLITBRAIN_FOUND` if set, or else
 /// `splitbrain` in Cargo's target folder.
 fn output_folder() -> PathBuf {
-    if let Some(folder) = std::env::var_os("SPLITBRAIN_FOUND") {
-        return PathBuf::from(folder);
-    }
+    std::env::var_os("SPLITBRAIN_FOUND").map_or_else(folder_in_target, PathBuf::from)
+}
+
+/// Returns the folder for the traces of warnings. `SPLITBRAIN_FOUND` may name a regression folder, so
+/// it does not apply.
+pub(super) fn warnings_folder() -> PathBuf {
+    folder_in_target().join("warnings")
+}
+
+fn folder_in_target() -> PathBuf {
     let package = package_folder();
     // Cargo passes neither `--target-dir` nor its configuration on. A doctest is built elsewhere.
     let target = std::env::current_exe().ok().and_then(|program| target_folder_of(&program));

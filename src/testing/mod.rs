@@ -10,8 +10,8 @@
 //! [`ExploreOptions::time`](crate::explore::ExploreOptions::time).
 
 // `check` and `engines` run a scenario, and return an `outcome` or an `error`.
-// `checked` asserts on an outcome, `failure`, `pass` and `coverage` word it, and `files` saves a
-// counterexample.
+// `checked` asserts on an outcome, `failure`, `pass`, `warnings` and `coverage` word it, and `files`
+// saves a counterexample.
 // `progress` observes the work, within the limits of `watch` and `memory`.
 // `regression` replays saved files, and `real_system` compares a scenario with an implementation.
 
@@ -32,6 +32,7 @@ mod profile;
 mod progress;
 mod real_system;
 mod regression;
+mod warnings;
 mod watch;
 
 pub use check::CheckOptions;
@@ -44,6 +45,7 @@ pub use regression::{assert_fixed, assert_fixed_with, assert_reproduces};
 pub use watch::LimitWatcher;
 
 pub use crate::check::report::CheckSize;
+pub use crate::check::warnings::{Warning, WarningKind};
 #[doc(hidden, no_inline)]
 pub use crate::compat::testing::*;
 #[doc(hidden)]

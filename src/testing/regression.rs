@@ -297,7 +297,7 @@ impl<'a> SavedFile<'a> {
         let is_outdated = parse(&text, &name, codec).is_err();
         let file = parse_for(&text, &name, codec, Some(&declared.protocol));
         let file = file.map_err(|error| error.to_string())?;
-        if !file.breaks_nothing() {
+        if !file.breaks_nothing() && declared.acceptance_named(&file.invariant).is_none() {
             let property = declared.require_property(&file.invariant);
             property.map_err(|why| format!("{name}: {why}; {}", renamed("invariant")))?;
         }

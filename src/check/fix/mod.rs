@@ -82,6 +82,13 @@ impl FixRequest<'_> {
         files: &[KeptFile],
         observers: &mut dyn Observers,
     ) -> Vec<Judgement> {
+        let mut declared = self.declared.clone();
+        files.iter().for_each(|kept| declared.add_acceptance_named(&kept.file.invariant));
+        FixRequest { declared: &declared, ..*self }.judge(files, observers)
+    }
+
+    #[inline]
+    fn judge(&self, files: &[KeptFile], observers: &mut dyn Observers) -> Vec<Judgement> {
         let mut judgements = Vec::new();
         for (index, kept) in files.iter().enumerate() {
             judgements.push(check_file(self, kept, observers.for_file(index)));

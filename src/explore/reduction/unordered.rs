@@ -17,7 +17,7 @@ use crate::protocol::{Links, Panicked};
 use crate::scenario::facts::StopReason;
 use crate::system::replay::{replay, walk};
 use crate::system::starts::initial_step_count;
-use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
+use crate::system::untyped::{AnyAct, AnyScenario, AnyStep, DuplicatedRun};
 use crate::system::{Replay, SearchState};
 
 /// The number and the length of the random runs in which deliveries are repeated, and the number of
@@ -120,6 +120,8 @@ fn confirm_violations(
     for found in &explored.found {
         let name = &found.invariant;
         if !matches!(replay(scenario, &found.trace, Some(name)), Replay::Breaks { .. }) {
+            let run = || DuplicatedRun { violation: found.violation(), trace: found.trace.clone() };
+            scenario.protocol.duplicated_run().get_or_init(run);
             return Err(format!("`{name}` is violated if messages are duplicated"));
         }
     }

@@ -22,7 +22,7 @@ pub(crate) struct Fitted {
     /// The number of runs whose faults have stopped early for the budget of a check.
     spent_allowances: u64,
     has_skipped_ticks: bool,
-    timers: TimerUse,
+    pub(crate) timers: TimerUse,
 }
 
 impl Fitted {

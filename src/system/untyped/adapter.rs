@@ -58,7 +58,7 @@ impl<P: Protocol> Adapter<P> {
     /// Erases the type of a scenario's protocol.
     pub(super) fn wrap(&self, scenario: Scenario<P>, codec: Option<Arc<dyn Codec>>) -> AnyProtocol {
         let with_protocol = |old: &Scenario<P>, protocol| Scenario { protocol, ..old.clone() };
-        (self.protocol)(Typed { scenario, codec, with_protocol })
+        (self.protocol)(Typed { scenario, codec, knockout: None, with_protocol })
     }
 }
 

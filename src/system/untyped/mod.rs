@@ -26,12 +26,12 @@ mod value;
 
 pub use adapter::Adapter;
 pub(crate) use lenient::normalized_chars;
-pub(crate) use protocol::{AnyProtocol, ErasedProtocol};
+pub(crate) use protocol::{AnyProtocol, DuplicatedRun, ErasedProtocol};
 pub(crate) use saved_values::{Codec, EXPLICIT, TypedCodec, ValueRole, decode};
 pub(crate) use scenario::{
     ConvertSteps, typed_steps, untyped_nodes, untyped_predicate, untyped_steps,
 };
-pub(crate) use timer_ids::TimerUse;
+pub(crate) use timer_ids::{TimerStage, TimerUse, timer_kind};
 pub(crate) use value::SavedValue;
 pub use value::{AnyState, Value};
 

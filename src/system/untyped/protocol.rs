@@ -4,18 +4,20 @@ use std::any::Any;
 use std::cmp::Ordering;
 use std::fmt::{self, Debug};
 use std::hash::{Hash, Hasher};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use crate::protocol::adapters::usage::{SharedUsage, Usage};
+use crate::protocol::node::Knockout;
 use crate::protocol::{
     Answered, ByzantineNodes, ClientId, Connections, Embeds, Label, Node, NodeId, Occurrence,
     Outbox, Protocol, Rules, RuntimeHooks, Shared, StateView, Steps, Summary, Terms,
 };
 use crate::scenario::audit::KnownViolation;
-use crate::scenario::{FunctionId, SampledOperation, To};
+use crate::scenario::{FunctionId, SampledOperation, To, Violation};
 use crate::system::untyped::numbered_cluster::ClusterFactory;
 use crate::system::untyped::{
-    AnyNode, AnyOccurrence, AnyOutbox, AnyScenario, AnyState, AnyWorld, Codec, Value, typed,
+    AnyNode, AnyOccurrence, AnyOutbox, AnyScenario, AnyState, AnyStep, AnyWorld, Codec, Value,
+    typed,
 };
 
 /// A type-erased protocol. The engines are compiled for this type only.
@@ -27,6 +29,13 @@ pub struct AnyProtocol(pub(super) Arc<dyn ErasedProtocol>, Arc<CheckContext>);
 struct CheckContext {
     usage: SharedUsage,
     known: Vec<KnownViolation>,
+    duplicated: OnceLock<DuplicatedRun>,
+}
+
+/// A run on set links that violates an invariant, and that the scenario's own links do not allow.
+pub(crate) struct DuplicatedRun {
+    pub(crate) violation: Violation,
+    pub(crate) trace: Vec<AnyStep>,
 }
 
 /// The object-safe interface to a protocol and to the functions of its scenario.
@@ -77,6 +86,8 @@ pub(crate) trait ErasedProtocol:
     /// Returns the factory of simulated clusters for a scenario of this protocol.
     fn clusters(&self, scenario: &AnyScenario) -> Box<dyn ClusterFactory>;
 
+    fn knocked_out(&self, knockout: Knockout) -> Arc<dyn ErasedProtocol>;
+
     /// Returns the serializer of its values, if the protocol can be saved in files.
     fn codec(&self) -> Option<&dyn Codec>;
 }
@@ -99,6 +110,16 @@ impl AnyProtocol {
     pub(crate) fn setting_aside(&self, known: &[KnownViolation]) -> AnyProtocol {
         let context = CheckContext { known: known.to_vec(), ..CheckContext::default() };
         AnyProtocol(Arc::clone(&self.0), Arc::new(context))
+    }
+
+    /// Returns a copy that lacks a part of its behaviour in all engines.
+    pub(crate) fn knocked_out(&self, knockout: Knockout) -> AnyProtocol {
+        AnyProtocol(self.0.knocked_out(knockout), Arc::clone(&self.1))
+    }
+
+    /// Returns the first run that a reduced search has discarded because it needs duplicates.
+    pub(crate) fn duplicated_run(&self) -> &OnceLock<DuplicatedRun> {
+        &self.1.duplicated
     }
 
     /// Returns the violations that all engines continue past.

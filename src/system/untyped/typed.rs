@@ -8,6 +8,7 @@ use std::sync::Arc;
 use crate::protocol::connections::{
     Arrival, ConnectionFault, ConnectionWork, Outage, PeerStatus, Segment,
 };
+use crate::protocol::node::Knockout;
 use crate::protocol::runtime::Wrapper;
 use crate::protocol::{
     ByzantineNodes, ClientId, Connections, Embeds, InFlightRef, Label, Mailbox, Node, NodeId,
@@ -30,6 +31,7 @@ use crate::util::lists::map_vec;
 pub(super) struct Typed<P: Protocol> {
     pub(super) scenario: Scenario<P>,
     pub(super) codec: Option<Arc<dyn Codec>>,
+    pub(super) knockout: Option<Knockout>,
     /// Copies a scenario with another protocol. It is a pointer so that this large and rarely used
     /// function is not compiled with the [`Adapter`](super::Adapter).
     pub(super) with_protocol: fn(&Scenario<P>, P) -> Scenario<P>,
@@ -254,7 +256,12 @@ impl<P: Protocol> ErasedProtocol for Typed<P> {
     }
 
     fn clusters(&self, scenario: &AnyScenario) -> Box<dyn ClusterFactory> {
-        Box::new(TypedClusterFactory::new(typed(&self.scenario, scenario)))
+        Box::new(TypedClusterFactory::new(typed(&self.scenario, scenario), self.knockout))
+    }
+
+    fn knocked_out(&self, knockout: Knockout) -> Arc<dyn ErasedProtocol> {
+        let scenario = (self.with_protocol)(&self.scenario, self.scenario.protocol.clone());
+        Arc::new(Typed { scenario, codec: self.codec.clone(), knockout: Some(knockout), ..*self })
     }
 
     fn codec(&self) -> Option<&dyn Codec> {
@@ -271,6 +278,7 @@ impl<P: Protocol> Typed<P> {
     ) -> T {
         let constrained = |out: &mut Outbox<P>| {
             out.constraint = self.scenario.constraint_predicate();
+            out.knockout = self.knockout;
             handler(out)
         };
         out.embed_with(out.cluster(), constrained, |out, event| out.emit(Value::of(event)))

@@ -1,0 +1,231 @@
+//! The short checks just outside a scenario: with more inputs, more crashes, or one more property.
+
+use crate::check::warnings::short::{Runner, Share};
+use crate::check::warnings::survey::{can_restart, reaccepted_inputs};
+use crate::check::warnings::warning::name_nodes;
+use crate::check::warnings::{Warning, WarningKind};
+use crate::counterexample::finish::{Finished, Given};
+use crate::protocol::{Act, ClientId, NodeId};
+use crate::scenario::FaultKinds;
+use crate::scenario::failure::SimulationSetting;
+use crate::scenario::reason_format::MarkedReason;
+use crate::system::replay::without_monitors;
+use crate::system::untyped::{AnyScenario, AnyStep};
+use crate::util::lists::distinct;
+
+// A check that ends as a sample has done about eight budgets of work. A search may take two and a half
+// times its share, with its reduced part and its narrower bounds.
+const SEARCH_TWICE: Share = Share { after_proof: 0.1, after_sample: 0.02 };
+const SAMPLE_REPEATS: Share = Share { after_proof: 0.03, after_sample: 0.35 };
+const SEARCH_CRASH: Share = Share { after_proof: 0.02, after_sample: 0.015 };
+const SAMPLE_CRASH: Share = Share { after_proof: 0.01, after_sample: 0.06 };
+const SEARCH_STUCK: Share = Share { after_proof: 0.02, after_sample: 0.015 };
+const SAMPLE_STUCK: Share = Share { after_proof: 0.005, after_sample: 0.02 };
+
+/// The most inputs of a simulated run with repeated scripts. Models keep their counters in bytes, and
+/// more inputs would report those that overflow.
+const MAX_REPEATED_INPUTS: usize = 48;
+
+pub(super) fn warn(runner: &mut Runner<'_>) {
+    repeat_inputs(runner);
+    crash_excluded_nodes(runner);
+    look_for_stuck_inputs(runner);
+}
+
+/// Returns the copy of a scenario that a short check starts from.
+pub(super) fn variant(scenario: &AnyScenario) -> AnyScenario {
+    let mut variant = scenario.clone();
+    // With fewer nodes, the scripts of a saved trace would differ.
+    variant.least_nodes = scenario.nodes;
+    // A stalled run has no steps to show which inputs and crashes it needs.
+    variant.storm.progress = None;
+    variant
+}
+
+fn given(variant: &AnyScenario) -> Given<'_> {
+    Given { known: variant.protocol.set_aside(), ..Given::new(variant) }
+}
+
+/// Returns the warning for a counterexample that needs nothing of what its short check has added.
+pub(super) fn missed(found: Finished) -> Warning {
+    let message = format!(
+        "a short check violates `{}` with only the scenario's own kinds of fault and inputs",
+        found.file.invariant
+    );
+    let advice = "the check has missed this run, or its bounds exclude it; read the trace";
+    Warning::new(WarningKind::MissedViolation, message, advice).with_trace(found)
+}
+
+fn repeat_inputs(runner: &mut Runner<'_>) {
+    let scenario = &runner.pass.scenario;
+    let is_once = runner.request.repeats.or(scenario.storm.repeats) == Some(false);
+    if is_once
+        || scenario.asked_once
+        || scenario.waits_without_retries()
+        || scenario.storm.generates_requests()
+        || scenario.scripted_inputs().is_empty()
+    {
+        return;
+    }
+
+    let mut simulated = scenario.clone();
+    simulated.storm.repeats = runner.request.repeats_in(scenario);
+    let twice = with_scripts_repeated(scenario, 2);
+    let often = with_scripts_repeated(
+        scenario,
+        (MAX_REPEATED_INPUTS / scenario.scripted_inputs().len()).max(2),
+    );
+
+    let found = runner.attempt(WarningKind::RepeatedInputs, |check| {
+        let found = match check.search(given(&twice), SEARCH_TWICE)? {
+            None if !simulated.repeats() => check.sample(given(&often), SAMPLE_REPEATS)?,
+            found => found,
+        };
+        Ok(found.map(needing_repeats))
+    });
+    match found {
+        Some(Some(found)) if follows_scripts(scenario, &found.file.steps) => {
+            runner.warn(missed(found))
+        }
+        Some(Some(found)) => {
+            let message =
+                format!("`{}` is violated if clients repeat their scripts", found.file.invariant);
+            let advice = "lengthen the scripts, or set CheckOptions::repeats(false) if each input occurs once";
+            runner
+                .warn(Warning::new(WarningKind::RepeatedInputs, message, advice).with_trace(found));
+        }
+        Some(None) => runner.warnings.tried.push("repeated scripts".to_string()),
+        None => {}
+    }
+}
+
+fn with_scripts_repeated(scenario: &AnyScenario, times: usize) -> AnyScenario {
+    let mut repeated = variant(scenario);
+    for script in &mut repeated.lanes {
+        script.inputs = vec![script.inputs.clone(); times].concat();
+    }
+    repeated
+}
+
+/// Records that the check of a fix must repeat the scripts too, unless it does not simulate.
+fn needing_repeats(mut found: Finished) -> Finished {
+    let MarkedReason { text, mut markers } = MarkedReason::parse(&found.file.reason);
+    if markers.simulation != SimulationSetting::Off {
+        markers.simulation = SimulationSetting::InputsRepeat;
+    }
+    found.file.reason = MarkedReason { text, markers }.to_string();
+    found
+}
+
+/// Returns whether each client sends a prefix of its script, apart from the retries that it may make.
+fn follows_scripts(scenario: &AnyScenario, trace: &[AnyStep]) -> bool {
+    scenario.lanes.iter().zip((0..=u8::MAX).map(ClientId)).all(|(script, sender)| {
+        let mut script = Vec::from_iter(script.inputs.iter().map(|(_, input)| input));
+        let mut sent = Vec::from_iter(trace.iter().filter_map(|step| match &step.act {
+            Act::Input { client, input } if *client == sender => Some(input),
+            _ => None,
+        }));
+        if scenario.retries() {
+            script.dedup();
+            sent.dedup();
+        }
+        script.starts_with(&sent)
+    })
+}
+
+fn crash_excluded_nodes(runner: &mut Runner<'_>) {
+    let scenario = &runner.pass.scenario;
+    let is_excluded = |id: &NodeId| !scenario.can_crash(*id) && !scenario.is_byzantine_node(*id);
+    let mut excluded = Vec::from_iter(scenario.node_ids().filter(is_excluded));
+    if excluded.is_empty() {
+        return;
+    }
+
+    let found = runner.attempt(WarningKind::ExcludedCrash, |check| {
+        // A `restart` that panics at once says that the node never restarts.
+        excluded.retain(|id| can_restart(scenario, *id));
+        if excluded.is_empty() {
+            return Ok(None);
+        }
+        let crashing = with_crashes_of(scenario, &excluded);
+        let given = Given { crashes_excluded: true, ..given(&crashing) };
+        match check.search(given, SEARCH_CRASH)? {
+            None => check.sample(given, SAMPLE_CRASH),
+            found => Ok(found),
+        }
+    });
+    let Some(found) = found.filter(|_| !excluded.is_empty()) else { return };
+    let Some(found) = found else {
+        let names = name_nodes(scenario, &excluded, "or");
+        return runner.warnings.tried.push(format!("a crash of {names}"));
+    };
+
+    let crashes = found.file.steps.iter().filter(|step| step.act == Act::Crash);
+    let nodes = distinct(crashes.map(|step| step.node).filter(is_excluded));
+    if nodes.is_empty() {
+        return runner.warn(missed(found));
+    }
+    let (crash, them) = if nodes.len() == 1 {
+        ("crashes and restarts", "it")
+    } else {
+        ("crash and restart", "them")
+    };
+    let names = name_nodes(scenario, &nodes, "and");
+    let message = format!("`{}` is violated if {names} {crash}", found.file.invariant);
+    let advice = format!(
+        "if that can happen, add {them} to Scenario::may_crash, and keep in `restart` what is on disk"
+    );
+    let mut warning = Warning::new(WarningKind::ExcludedCrash, message, advice).with_trace(found);
+    warning.nodes = nodes;
+    runner.warn(warning);
+}
+
+/// Returns the scenario in which only these nodes crash, and keep their disks.
+fn with_crashes_of(scenario: &AnyScenario, nodes: &[NodeId]) -> AnyScenario {
+    let mut crashing = variant(scenario);
+    crashing.allow_excluded_crashes(Some(nodes.to_vec()));
+    crashing.faults.wipes = 0;
+    if scenario.has_explicit_kinds() {
+        crashing.storm.kinds = FaultKinds { crashes: true, wipes: false, ..scenario.storm.kinds };
+        crashing.storm.named = true;
+    }
+    crashing
+}
+
+fn look_for_stuck_inputs(runner: &mut Runner<'_>) {
+    let scenario = &runner.pass.scenario;
+    let stays_down = scenario.faults.crashes > 0 && scenario.faults.restarts == 0;
+    // `recovers` does not support clocks.
+    if stays_down || !scenario.clocks.of.is_empty() || scenario.scripted_inputs().is_empty() {
+        return;
+    }
+
+    let found = runner.attempt(WarningKind::StuckInput, |check| {
+        let mut asking = without_monitors(&variant(scenario));
+        let inputs = reaccepted_inputs(&asking);
+        asking.invariants.extend(inputs.iter().map(|input| scenario.acceptance(*input)));
+        if inputs.is_empty() {
+            return Ok(None);
+        }
+        let found = match check.search(given(&asking), SEARCH_STUCK)? {
+            None => check.sample(given(&asking), SAMPLE_STUCK)?,
+            found => found,
+        };
+        Ok(Some((inputs, found)))
+    });
+    let Some((inputs, found)) = found.flatten() else { return };
+    let Some(found) = found else {
+        return runner.warnings.tried.push("whether inputs are accepted again".to_string());
+    };
+
+    let Some(input) = inputs.iter().find(|it| it.property_name() == found.file.invariant) else {
+        return runner.warn(missed(found));
+    };
+    let message = format!(
+        "after faults stop, {} forever",
+        scenario.with_node_names(&scenario.refusal(*input))
+    );
+    let advice =
+        "a node may wait for an answer that never comes; add Invariant::responds, and a retry";
+    runner.warn(Warning::new(WarningKind::StuckInput, message, advice).with_trace(found));
+}

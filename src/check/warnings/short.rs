@@ -1,0 +1,250 @@
+//! Runs short checks, so that neither a panic nor a limit in them reaches the verdict.
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::time::Duration;
+
+use splitbrain_invariants::interrupt::Interrupt;
+
+use crate::catalog::Engine;
+use crate::check::jobs::{Budget, Quota};
+use crate::check::report::{Finding, Report};
+use crate::check::sampling::{Sampling, step_cost};
+use crate::check::turn::{Ending, Turn};
+use crate::check::warnings::{Pass, Warning, WarningKind, Warnings};
+use crate::check::{CheckRequest, check_scenario};
+use crate::counterexample::findings::{finish_search, finish_simulation};
+use crate::counterexample::finish::{Finished, Given};
+use crate::observer::{LimitReached, Observer, Progress};
+use crate::protocol::node::try_user_code;
+use crate::protocol::panic_site::message_of;
+use crate::protocol::{Panicked, watchdog};
+use crate::scenario::failure::SimulationSetting;
+use crate::shrink::Effort;
+use crate::simulate::Sampler;
+use crate::system::untyped::AnyScenario;
+
+/// The work of shrinking one trace.
+const SHRINKING_WORK: u64 = 2_000_000;
+/// The kinds of simulated run, which get equal shares.
+const SAMPLERS: [Sampler; 3] = [Sampler::Both, Sampler::Paced, Sampler::Tail];
+
+/// A part of the default budget of one engine.
+#[derive(Clone, Copy)]
+pub(super) struct Share {
+    /// It may have been quick, so this does not grow with the user's budget.
+    pub(super) after_proof: f64,
+    pub(super) after_sample: f64,
+}
+
+/// Collects the warnings of a pass.
+pub(super) struct Runner<'a> {
+    pub(super) pass: &'a Pass,
+    pub(super) request: &'a CheckRequest,
+    timer_type: &'static str,
+    observer: &'a mut dyn Observer,
+    pub(super) warnings: Warnings,
+}
+
+impl<'a> Runner<'a> {
+    pub(super) fn new(
+        pass: &'a Pass,
+        timer_type: &'static str,
+        request: &'a CheckRequest,
+        observer: &'a mut dyn Observer,
+    ) -> Self {
+        Runner { pass, request, timer_type, observer, warnings: Warnings::default() }
+    }
+
+    pub(super) fn wants(&self, kind: WarningKind) -> bool {
+        !self.request.warnings.allowed.contains(&kind)
+    }
+
+    /// Adds a warning, unless it is allowed or has the same message as an earlier one.
+    pub(super) fn warn(&mut self, warning: Warning) {
+        let is_new = self.warnings.found.iter().all(|old| old.message() != warning.message());
+        if is_new && self.wants(warning.kind()) {
+            self.warnings.found.push(warning);
+        }
+    }
+
+    /// Does the `work` of the short check for `kind`, unless that is allowed. Returns `None` if it is,
+    /// or if a limit or a panic has ended the work.
+    pub(super) fn attempt<T>(
+        &mut self,
+        kind: WarningKind,
+        work: impl FnOnce(&mut ShortCheck<'_>) -> Result<T, String>,
+    ) -> Option<T> {
+        if !self.wants(kind) {
+            return None;
+        }
+        let setting = match self.request.engine {
+            Some(_) => format!("--allow {kind}"),
+            None => format!("CheckOptions::allow(\"{kind}\")"),
+        };
+        let context = format!(
+            "The check has passed, and this is in the short check for the warning `{kind}`; \
+             {setting} turns that off."
+        );
+        let Runner { pass, request, timer_type, .. } = *self;
+        let observer = InShortCheck { outer: self.observer, context };
+        let mut check = ShortCheck { pass, request, timer_type, observer };
+
+        let limits = check.observer.interrupt(Duration::ZERO);
+        let result = match limits.reason() {
+            Some(reason) => Err(reason),
+            None => isolated(|| limits.run(|| work(&mut check))?),
+        };
+        let limit = self.observer.reached_limit().map(|(_, reason)| reason);
+        if let Some(reason) = result.as_ref().err().or(limit.as_ref()) {
+            let sentence = format!("the short check for `{kind}` did not finish: {reason}");
+            if !self.warnings.unfinished.contains(&sentence) {
+                self.warnings.unfinished.push(sentence);
+            }
+        }
+        result.ok()
+    }
+
+    pub(super) fn finish(mut self) -> Warnings {
+        self.warnings.found.sort_by_key(Warning::kind);
+        self.warnings
+    }
+}
+
+/// Returns any panic of `work` as an error. Outside the scenario, even a constraint may panic.
+fn isolated<T>(work: impl FnOnce() -> Result<T, String>) -> Result<T, String> {
+    let message = match catch_unwind(AssertUnwindSafe(|| try_user_code(work))) {
+        Ok(Ok(result)) => return result,
+        Ok(Err(Panicked(message))) => message,
+        Err(payload) => message_of(&*payload).to_string(),
+    };
+    Err(format!("it panicked: {message}"))
+}
+
+/// The engines, as one short check may use them.
+pub(super) struct ShortCheck<'a> {
+    pass: &'a Pass,
+    request: &'a CheckRequest,
+    timer_type: &'static str,
+    pub(super) observer: InShortCheck<'a>,
+}
+
+impl ShortCheck<'_> {
+    /// Returns the request for a `budget`, with the engines that the user's check has used.
+    pub(super) fn request(&self, budget: f64) -> CheckRequest {
+        let CheckRequest { threads, memory, simulates, seed, .. } = *self.request;
+        let repeats = self.request.repeats_in(&self.pass.scenario);
+        CheckRequest {
+            budget,
+            threads,
+            memory,
+            simulates,
+            seed,
+            repeats,
+            ..CheckRequest::default()
+        }
+    }
+
+    fn budget(&self, share: Share) -> f64 {
+        match self.pass.is_proved {
+            true => share.after_proof * self.request.budget.min(1.0),
+            false => share.after_sample * self.request.budget,
+        }
+    }
+
+    /// Runs the default check, without shrinking what it finds.
+    pub(super) fn check(
+        &mut self,
+        scenario: &AnyScenario,
+        request: CheckRequest,
+    ) -> Result<Report, String> {
+        let report = check_scenario(scenario.clone(), self.timer_type, request, &mut self.observer);
+        report.map_err(|error| error.to_string())
+    }
+
+    /// Only searches. Returns `None` for a scenario that its model only simulates.
+    pub(super) fn explore(
+        &mut self,
+        scenario: &AnyScenario,
+        share: Share,
+    ) -> Result<Option<Report>, String> {
+        if self.request.engine == Some(Engine::Simulate) {
+            return Ok(None);
+        }
+        let budget = self.budget(share) / step_cost(scenario) as f64;
+        self.check(scenario, CheckRequest { simulates: false, ..self.request(budget) }).map(Some)
+    }
+
+    /// Searches `given.scenario` for a counterexample.
+    pub(super) fn search(
+        &mut self,
+        given: Given<'_>,
+        share: Share,
+    ) -> Result<Option<Finished>, String> {
+        let Some(Report { scenario, finding: Finding::Explored(mut explored), .. }) =
+            self.explore(given.scenario, share)?
+        else {
+            return Ok(None);
+        };
+        let given = Given { simulation: self.request.simulation_setting(), ..given };
+        Ok(finish_search(&mut explored, &scenario, given, 1, &mut self.shrinking()).pop())
+    }
+
+    /// Simulates `given.scenario` for a counterexample, if the user's check simulates.
+    pub(super) fn sample(
+        &mut self,
+        given: Given<'_>,
+        share: Share,
+    ) -> Result<Option<Finished>, String> {
+        if !self.request.simulates || given.scenario.prefix.is_some() {
+            return Ok(None);
+        }
+        let request = self.request(self.budget(share));
+        let budget = Budget::new(given.scenario, request.budget);
+        let mut sampling = Sampling::new(given.scenario, &request, budget);
+
+        let first = sampling.sample_first(&mut self.observer, budget.quota(budget.first_lap));
+        first.map_err(|error| error.to_string())?;
+        for (lap, sampler) in (1..).zip(SAMPLERS) {
+            if !sampling.has_failed() && self.observer.reached_limit().is_none() {
+                let work = budget.work * lap / SAMPLERS.len() as u64;
+                sampling.sample(&mut self.observer, Quota { sampler, ..budget.quota(work) });
+            }
+        }
+
+        let Some((campaign, mut simulated)) = sampling.final_result() else { return Ok(None) };
+        let simulation =
+            SimulationSetting::overriding(given.scenario, sampling.scenario().repeats());
+        let (given, effort) = (Given { simulation, ..given }, Some(Effort::default()));
+        Ok(finish_simulation(&mut simulated, &campaign.plans, given, effort, &mut self.shrinking()))
+    }
+
+    /// Returns the observer that ends the shrinking of a trace.
+    pub(super) fn shrinking(&mut self) -> Turn<'_> {
+        let work = SHRINKING_WORK / step_cost(&self.pass.scenario);
+        Turn::new(&mut self.observer, work, Ending::Interrupt)
+    }
+}
+
+/// Forwards progress and limits, but no findings. If a handler hangs, its report ends in `context`.
+pub(super) struct InShortCheck<'a> {
+    outer: &'a mut dyn Observer,
+    context: String,
+}
+
+impl Observer for InShortCheck<'_> {
+    fn look(&mut self, progress: &Progress<'_>) -> Option<String> {
+        self.outer.look(progress)
+    }
+
+    fn interrupt(&self, grace: Duration) -> Interrupt {
+        watchdog::with_context(self.outer.interrupt(grace), self.context.clone())
+    }
+
+    fn reached_limit(&self) -> Option<(LimitReached, String)> {
+        self.outer.reached_limit()
+    }
+
+    fn recovering(&mut self, invariant: &str, states: usize) {
+        self.outer.recovering(invariant, states);
+    }
+}

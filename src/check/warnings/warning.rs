@@ -1,0 +1,167 @@
+//! A warning and its kinds.
+
+use std::fmt;
+use std::str::FromStr;
+use std::sync::Arc;
+
+use crate::counterexample::Counterexample;
+use crate::counterexample::finish::Finished;
+use crate::explain::CompactDiagram;
+use crate::protocol::NodeId;
+use crate::scenario::Violation;
+use crate::system::untyped::AnyScenario;
+use crate::util::names::choose_among;
+
+/// The kind of a [`Warning`]. Each has a [name](WarningKind::name), by which it can be
+/// [allowed](crate::testing::CheckOptions::allow).
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[non_exhaustive]
+pub enum WarningKind {
+    /// `missed-violation`: a short check has found a violation that needs nothing outside the
+    /// scenario, and that the check itself has missed.
+    MissedViolation,
+    /// `no-progress`: the scenario has requests, and nothing checks that they finish.
+    NoProgress,
+    /// `unset-timer`: a timer is cancelled, but no run has set it.
+    UnsetTimer,
+    /// `duplicates`: an invariant is violated if messages are duplicated.
+    Duplicates,
+    /// `repeated-inputs`: a property is violated if clients send their scripts again.
+    RepeatedInputs,
+    /// `excluded-crash`: a property is violated if a node that
+    /// [`may_crash`](crate::Scenario::may_crash) excludes crashes and restarts.
+    ExcludedCrash,
+    /// `stuck-input`: after faults stop, no target of a scripted input ever accepts it again.
+    StuckInput,
+    /// `unneeded-timer`: no property notices if one kind of timer never fires. Only
+    /// [knockouts](crate::testing::CheckOptions::knockouts) look for this.
+    UnneededTimer,
+    /// `unneeded-state`: no property notices if a node forgets everything when it restarts. Only
+    /// knockouts look for this.
+    UnneededState,
+}
+
+const NAMES: [(WarningKind, &str); 9] = [
+    (WarningKind::MissedViolation, "missed-violation"),
+    (WarningKind::NoProgress, "no-progress"),
+    (WarningKind::UnsetTimer, "unset-timer"),
+    (WarningKind::Duplicates, "duplicates"),
+    (WarningKind::RepeatedInputs, "repeated-inputs"),
+    (WarningKind::ExcludedCrash, "excluded-crash"),
+    (WarningKind::StuckInput, "stuck-input"),
+    (WarningKind::UnneededTimer, "unneeded-timer"),
+    (WarningKind::UnneededState, "unneeded-state"),
+];
+
+impl WarningKind {
+    /// Returns the name that reports print, such as `no-progress`.
+    pub fn name(self) -> &'static str {
+        NAMES.iter().find(|(kind, _)| *kind == self).expect("every kind has a name").1
+    }
+}
+
+impl fmt::Display for WarningKind {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.name())
+    }
+}
+
+/// The error message lists the names.
+impl FromStr for WarningKind {
+    type Err = String;
+
+    fn from_str(name: &str) -> Result<WarningKind, String> {
+        let unknown = || {
+            let names = NAMES.map(|(_, name)| name);
+            format!("there is no warning `{name}`; {}", choose_among(&names, name))
+        };
+        NAMES.iter().find(|(_, own)| *own == name).map(|(kind, _)| *kind).ok_or_else(unknown)
+    }
+}
+
+/// Something that a scenario did not ask, although its check has passed. It does not affect the
+/// verdict. See [`Checked::warnings`](crate::testing::Checked::warnings).
+///
+/// It is displayed as two lines: its name and message, and its advice.
+#[derive(Clone)]
+pub struct Warning {
+    kind: WarningKind,
+    message: String,
+    advice: String,
+    pub(super) timers: Vec<&'static str>,
+    pub(super) nodes: Vec<NodeId>,
+    trace: Option<Arc<(AnyScenario, Counterexample)>>,
+}
+
+impl Warning {
+    pub(super) fn new(kind: WarningKind, message: String, advice: impl Into<String>) -> Warning {
+        let advice = advice.into();
+        Warning { kind, message, advice, timers: Vec::new(), nodes: Vec::new(), trace: None }
+    }
+
+    pub(super) fn with_trace(self, Finished { scenario, file, .. }: Finished) -> Warning {
+        Warning { trace: Some(Arc::new((scenario, file))), ..self }
+    }
+
+    /// Returns the kind.
+    pub fn kind(&self) -> WarningKind {
+        self.kind
+    }
+
+    /// Returns what was found, in words.
+    pub fn message(&self) -> &str {
+        &self.message
+    }
+
+    /// Returns what to add to the scenario or the protocol, in words.
+    pub fn advice(&self) -> &str {
+        &self.advice
+    }
+
+    /// Returns the kinds of timer that it is about. A kind is the name of a variant, or empty if the
+    /// timer has none.
+    pub fn timers(&self) -> &[&'static str] {
+        &self.timers
+    }
+
+    /// Returns the nodes that crash although they are excluded, or whose state is not needed.
+    pub fn nodes(&self) -> &[NodeId] {
+        &self.nodes
+    }
+
+    /// Returns the violation at the end of its trace, if it has a trace.
+    pub fn violation(&self) -> Option<Violation> {
+        let (scenario, file) = self.trace()?;
+        let reason = scenario.with_node_names(&file.reason);
+        Some(Violation { invariant: file.invariant.clone(), reason })
+    }
+
+    /// Returns the diagram of its shrunk trace, if it has a trace.
+    pub fn diagram(&self) -> Option<CompactDiagram> {
+        self.trace().map(|(scenario, file)| file.diagram(scenario))
+    }
+
+    /// Returns the counterexample, and the variant of the scenario in which it was found.
+    pub(crate) fn trace(&self) -> Option<&(AnyScenario, Counterexample)> {
+        self.trace.as_deref()
+    }
+}
+
+impl fmt::Display for Warning {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "[{}] {}\n{}", self.kind, self.message, self.advice)
+    }
+}
+
+impl fmt::Debug for Warning {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut fields = f.debug_struct("Warning");
+        fields.field("kind", &self.kind).field("message", &self.message).finish_non_exhaustive()
+    }
+}
+
+/// Names nodes in a message, joined by a `conjunction` such as "or".
+pub(super) fn name_nodes(scenario: &AnyScenario, nodes: &[NodeId], conjunction: &str) -> String {
+    let names = Vec::from_iter(nodes.iter().map(|id| format!("`{}`", scenario.node_name(*id))));
+    names.join(&format!(" {conjunction} "))
+}
