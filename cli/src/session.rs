@@ -29,10 +29,13 @@ pub mod exit {
     pub const INCONCLUSIVE: u8 = 3;
     /// No violation was found, but the check tested nothing of interest.
     pub const VACUOUS: u8 = 4;
+    /// Every check holds, but there is a warning, and `--deny-warnings` was given.
+    pub const DENIED_WARNING: u8 = 5;
 
-    /// Returns the more severe code. The order is error, violated, inconclusive, vacuous, holds.
+    /// Returns the more severe code. The order is error, violated, inconclusive, vacuous, denied
+    /// warning, holds.
     pub fn most_severe(a: u8, b: u8) -> u8 {
-        let order = [HOLDS, VACUOUS, INCONCLUSIVE, VIOLATED, ERROR];
+        let order = [HOLDS, DENIED_WARNING, VACUOUS, INCONCLUSIVE, VIOLATED, ERROR];
         let severity = |code: u8| order.iter().position(|known| *known == code);
         if severity(a) >= severity(b) { a } else { b }
     }

@@ -24,6 +24,7 @@ use clap::{Args, Parser, Subcommand, ValueEnum};
 use splitbrain::catalog::Request;
 use splitbrain::explore::Fingerprint;
 use splitbrain::simulate::Preset;
+use splitbrain::testing::WarningKind;
 
 use crate::values;
 
@@ -231,9 +232,28 @@ pub(crate) struct Check {
     #[arg(long)]
     pub(crate) details: bool,
     #[command(flatten)]
+    pub(crate) warnings: WarningFlags,
+    #[command(flatten)]
     pub(crate) resources: ResourceLimits,
     #[command(flatten)]
     pub(crate) saving: SaveFlags,
+}
+
+/// What a check that holds warns of.
+#[derive(Args, Debug)]
+pub(crate) struct WarningFlags {
+    /// After a pass, look briefly just outside each scenario, and warn of what fails there
+    #[arg(long, conflicts_with = "bug")]
+    pub(crate) short_checks: bool,
+    /// After a pass, warn of each timer and durable state that no property needs
+    #[arg(long, conflicts_with = "bug")]
+    pub(crate) knockouts: bool,
+    /// Do not look for the warnings with these names
+    #[arg(long, value_name = "WARNING", value_delimiter = ',')]
+    pub(crate) allow: Vec<WarningKind>,
+    /// Exit with code 5 if every check holds, but there is a warning
+    #[arg(long, conflicts_with = "bug")]
+    pub(crate) deny_warnings: bool,
 }
 
 #[derive(Args, Debug)]

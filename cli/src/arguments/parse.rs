@@ -28,7 +28,11 @@ const SCENARIO_COMMANDS: [&str; 7] =
 
 /// Flags that are newer than some models' parameters of the same name. For such a model, the flag
 /// is prefixed with its command: `--explore-checkpoint`.
-const PREFIXABLE: [&str; 29] = [
+const PREFIXABLE: [&str; 33] = [
+    "short-checks",
+    "knockouts",
+    "allow",
+    "deny-warnings",
     "without-bug",
     "shrink-tries",
     "cluster",

@@ -1,6 +1,7 @@
 //! `check`: checks every scenario of a model with its engine, or looks for one bug with both.
 
 mod totals;
+mod warnings;
 
 use std::collections::BTreeMap;
 
@@ -11,7 +12,8 @@ use splitbrain::testing::memory::cores;
 use splitbrain_summary::{Overview, Summary};
 
 use super::simulate::CampaignRequest;
-use super::{CheckOutput, explore, simulate, title, warnings};
+use super::warnings::ignored_parameters;
+use super::{CheckOutput, explore, simulate, title};
 use crate::arguments::{Check, Invocation};
 use crate::print::{Page, Tone, undecided_runs};
 use crate::progress::{Stopwatch, Watcher, interrupted};
@@ -44,7 +46,7 @@ pub(super) fn check(
         }
         check_model(session, flags, model, check, &mut totals)?;
     }
-    totals.report(session)
+    totals.report(session, flags.warnings.deny_warnings)
 }
 
 fn check_request(session: &Session<'_>, flags: &Check) -> CheckRequest {
@@ -56,6 +58,9 @@ fn check_request(session: &Session<'_>, flags: &Check) -> CheckRequest {
     request.deep = flags.deep;
     request.saves_memory = flags.resources.memory.is_some();
     request.keep_going = session.details || session.json || flags.bug.is_some();
+    request.warnings.short_checks = flags.warnings.short_checks;
+    request.warnings.knockouts = flags.warnings.knockouts;
+    request.warnings.allowed.clone_from(&flags.warnings.allow);
     request
 }
 
@@ -78,6 +83,9 @@ fn check_model(
         let report = check.take_turn(&mut watcher)?;
         printer.add_time(index, stopwatch.seconds());
         let Some(report) = report else { continue };
+        if flags.bug.is_none() {
+            totals.warnings.add(model, &selection, check.warnings(&mut watcher), &flags.saving);
+        }
 
         let mut summary = Summary::of(&report).filter(|_| flags.bug.is_none() && !session.details);
         // Dropping the watcher clears its progress line, which must precede any output.
@@ -89,7 +97,7 @@ fn check_model(
             }
             ModelReport::Simulated(result) => {
                 if let Some(summary) = &mut summary {
-                    summary.warn(&warnings::ignored_parameters(model, &selection));
+                    summary.warn(&ignored_parameters(model, &selection));
                 }
                 let campaign = request.campaign().expect("a simulated scenario has a campaign");
                 let asked = CampaignRequest { model, request: &selection, campaign: &campaign };

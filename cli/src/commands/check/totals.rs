@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 use splitbrain::Evidence;
 
+use super::warnings::WarningList;
 use crate::commands::CheckOutput;
 use crate::print::{Page, Tone, quantity};
 use crate::session::{CliError, Session, exit};
@@ -26,6 +27,7 @@ pub(super) struct Totals {
     pub skipped_deep: u64,
     /// Whether a report was replaced by its summary.
     pub summarized: bool,
+    pub warnings: WarningList,
     /// The first error in saving a counterexample.
     save_error: Option<CliError>,
 }
@@ -39,7 +41,11 @@ impl Totals {
     }
 
     /// Prints the totals, and returns the exit code of the command.
-    pub fn report(mut self, session: &mut Session<'_>) -> Result<u8, CliError> {
+    pub fn report(
+        mut self,
+        session: &mut Session<'_>,
+        denies_warnings: bool,
+    ) -> Result<u8, CliError> {
         if self.not_started > 0 {
             self.code = exit::most_severe(self.code, exit::INCONCLUSIVE);
         }
@@ -48,21 +54,28 @@ impl Totals {
             self.code = Evidence { unreached, ..Evidence::default() }.verdict().exit_code();
         }
 
+        if denies_warnings && self.code == exit::HOLDS && self.warnings.count() > 0 {
+            self.code = exit::DENIED_WARNING;
+        }
+
         if session.json {
-            session.print_json(&json!({
+            let mut result = json!({
                 "checks": self.values,
                 "unbegun": self.not_started,
                 "left_to_deep": self.skipped_deep,
                 "exit_code": self.code,
-            }))?;
+            });
+            self.warnings.add_to_json(&mut result);
+            session.print_json(&result)?;
         } else {
             let mut page = Page::new(session.colour);
+            self.warnings.print(&mut page);
             self.add_headline(&mut page);
             self.add_hints(&mut page);
             session.print(&page.finish())?;
         }
 
-        if let Some(error) = self.save_error {
+        if let Some(error) = self.save_error.or(self.warnings.save_error) {
             session.eprintln(&format!("warning: {}", error.0));
         }
         Ok(self.code)
@@ -89,6 +102,10 @@ impl Totals {
         }
         if parts.is_empty() {
             parts.push("nothing to check".to_string());
+        }
+        if self.warnings.count() > 0 {
+            let denied = if self.code == exit::DENIED_WARNING { " denied" } else { "" };
+            parts.push(quantity(self.warnings.count(), "warning") + denied);
         }
 
         let tone = match self.code {

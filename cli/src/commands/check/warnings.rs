@@ -1,0 +1,95 @@
+//! The warnings of the checks that hold. They are printed together, before the totals.
+
+use std::path::Path;
+
+use serde_json::{Value, json};
+use splitbrain::catalog::{AnyModel, Request};
+use splitbrain::check::Warnings;
+use splitbrain::testing::Warning;
+
+use crate::arguments::SaveFlags;
+use crate::commands::title;
+use crate::print::Page;
+use crate::session::CliError;
+
+/// The subfolder of `--save` for the traces. A regression test does not read subfolders.
+const FOLDER: &str = "warnings";
+
+#[derive(Default)]
+pub(super) struct WarningList {
+    entries: Vec<Entry>,
+    /// A sentence for each short check that did not finish.
+    unfinished: Vec<String>,
+    /// The first error in saving a trace.
+    pub save_error: Option<CliError>,
+}
+
+struct Entry {
+    model: String,
+    scenario: String,
+    title: String,
+    warning: Warning,
+    saved: Option<String>,
+}
+
+impl WarningList {
+    /// Adds the warnings of a scenario, and saves their traces.
+    pub fn add(
+        &mut self,
+        model: &dyn AnyModel,
+        request: &Request,
+        new: Warnings,
+        flags: &SaveFlags,
+    ) {
+        let title = title(model, request);
+        self.unfinished.extend(new.unfinished.iter().map(|it| format!("{title}: {it}")));
+        for warning in new.found {
+            let folder = Path::new(&flags.save).join(FOLDER);
+            let saved = if flags.no_save { Ok(None) } else { warning.save(folder) };
+            let saved = saved.unwrap_or_else(|error| {
+                self.save_error.get_or_insert(error.into());
+                None
+            });
+            self.entries.push(Entry {
+                model: model.name().to_string(),
+                scenario: request.scenario.clone(),
+                title: title.clone(),
+                warning,
+                saved: saved.map(|path| path.display().to_string()),
+            });
+        }
+    }
+
+    pub fn count(&self) -> u64 {
+        self.entries.len() as u64
+    }
+
+    pub fn print(&self, page: &mut Page) {
+        for Entry { title, warning, saved, .. } in &self.entries {
+            page.row("warning", &format!("{title}: [{}] {}", warning.kind(), warning.message()));
+            page.row("", warning.advice());
+            saved.iter().for_each(|path| page.unwrapped_row("", &format!("trace: {path}")));
+        }
+        if let Some(Entry { warning, .. }) = self.entries.first() {
+            page.row("help", &format!("to accept a warning: --allow {}", warning.kind()));
+        }
+        self.unfinished.iter().for_each(|sentence| page.row("note", sentence));
+        page.gap();
+    }
+
+    /// Adds the keys `warnings` and `unfinished_short_checks` to the result of `--json`.
+    pub fn add_to_json(&self, result: &mut Value) {
+        let value = |Entry { model, scenario, warning, saved, .. }: &Entry| {
+            json!({
+                "model": model,
+                "scenario": scenario,
+                "name": warning.kind().name(),
+                "message": warning.message(),
+                "advice": warning.advice(),
+                "saved": saved,
+            })
+        };
+        result["warnings"] = self.entries.iter().map(value).collect();
+        result["unfinished_short_checks"] = json!(self.unfinished);
+    }
+}
