@@ -15,7 +15,7 @@ use crate::explore::Exploration;
 use crate::observer::Observer;
 use crate::scenario::facts::{Facts, Note, PropertyStatus, UndecidedRun};
 use crate::scenario::failure::SimulationSetting;
-use crate::scenario::verdict::{Evidence, Omission};
+use crate::scenario::verdict::{Evidence, Omission, Verdict};
 use crate::simulate::campaign::sampled_properties;
 use crate::simulate::{Campaign, Simulation};
 use crate::system::untyped::{AnyInvariant, AnyScenario, TimerUse};
@@ -121,12 +121,16 @@ impl Report {
         matches!(self.finding, Finding::Explored(_)) && !self.is_violated() && self.gaps.is_empty()
     }
 
-    pub(super) fn holds(&self) -> bool {
+    pub(super) fn verdict(&self) -> Option<&Verdict> {
         match &self.finding {
-            Finding::Explored(explored) => explored.verdict.holds(),
-            Finding::Simulated(_, simulated) => simulated.verdict.holds(),
-            Finding::Unfinished(_) => false,
+            Finding::Explored(explored) => Some(&explored.verdict),
+            Finding::Simulated(_, simulated) => Some(&simulated.verdict),
+            Finding::Unfinished(_) => None,
         }
+    }
+
+    pub(super) fn holds(&self) -> bool {
+        self.verdict().is_some_and(Verdict::holds)
     }
 
     pub(super) fn is_violated(&self) -> bool {

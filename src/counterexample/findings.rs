@@ -263,7 +263,7 @@ pub(crate) fn finish_file(
         }
         _ => None,
     };
-    let Markers { crashes_excluded, effort_to_find, .. } = file.markers();
+    let Markers { excluded_crashes, effort_to_find, .. } = file.markers();
     let own = ExtraFaults::default().with_steps(scenario, &file.steps);
     let candidate = Candidate {
         facts,
@@ -274,7 +274,7 @@ pub(crate) fn finish_file(
         extra_faults: origin.as_ref().map_or(own, |it| own.with_simulated(scenario, &it.plan)),
         origin,
     };
-    let given = Given { scenario, effort_to_find, crashes_excluded, ..given };
+    let given = Given { scenario, effort_to_find, excluded_crashes, ..given };
     finish(candidate, given, effort, observer)
 }
 

@@ -5,8 +5,9 @@
 use crate::counterexample::confirm::{Refusal, confirm, later_faults, needs_implicit_loss};
 use crate::counterexample::{Counterexample, FoundBy};
 use crate::observer::{GRACE, Observer};
+use crate::protocol::{Act, NodeId};
 use crate::scenario::audit::KnownViolation;
-use crate::scenario::failure::{FailureFacts, SimulationSetting};
+use crate::scenario::failure::{FailureFacts, NodeBits, SimulationSetting};
 use crate::scenario::reason_format::{Markers, replace_cause};
 use crate::scenario::{DETERMINISTIC, Violation};
 use crate::shrink::costly::later_within_budget;
@@ -25,8 +26,8 @@ pub(crate) struct Given<'a> {
     pub(crate) simulation: SimulationSetting,
     /// The number of runs that the failure took to find, if a check has tried several seeds.
     pub(crate) effort_to_find: Option<u64>,
-    /// Whether a short check has let the nodes crash that the user's scenario excludes.
-    pub(crate) crashes_excluded: bool,
+    /// The nodes that a short check has let crash, although the user's scenario excludes them.
+    pub(crate) excluded_crashes: NodeBits,
     /// The violations that the options list as known.
     pub(crate) known: &'a [KnownViolation],
 }
@@ -38,7 +39,7 @@ impl<'a> Given<'a> {
             scenario,
             simulation: SimulationSetting::AsDeclared,
             effort_to_find: None,
-            crashes_excluded: false,
+            excluded_crashes: NodeBits::default(),
             known: &[],
         }
     }
@@ -224,8 +225,9 @@ fn record(
         FailingRun::Trace(steps) => (steps, None),
         FailingRun::Stall(run) => (Vec::new(), Some(run)),
     };
+    let crashes = |id: &NodeId| steps.iter().any(|step| step.node == *id && step.act == Act::Crash);
     let markers = Markers {
-        crashes_excluded: given.crashes_excluded,
+        excluded_crashes: given.excluded_crashes.iter().filter(crashes).collect(),
         loses_in_flight: needs_implicit_loss(&facts, &steps, scenario, observer),
         later: later_faults(&facts, &steps, scenario, observer),
         effort_to_find: given.effort_to_find,

@@ -176,6 +176,10 @@ impl<P: Protocol> Counterexample<P> {
         MarkedReason::parse(&self.reason).markers
     }
 
+    pub(crate) fn set_markers(&mut self, markers: Markers) {
+        self.reason = MarkedReason { markers, ..MarkedReason::parse(&self.reason) }.to_string();
+    }
+
     /// Returns the failure as the engine describes it.
     pub(crate) fn facts(&self, scenario: &Scenario<P>) -> FailureFacts {
         FailureFacts::read(scenario, &self.invariant, &self.reason)

@@ -5,8 +5,8 @@
 
 use std::borrow::Cow;
 
-use crate::protocol::Protocol;
 use crate::protocol::cuts::Cuts;
+use crate::protocol::{NodeId, Protocol};
 use crate::scenario::cuts::CutRule;
 use crate::scenario::reason_format::{MarkedReason, Markers, ViolationKind};
 use crate::scenario::{Invariant, InvariantKind, RecoveryRules, Scenario, Violation};
@@ -20,6 +20,25 @@ pub(crate) enum LaterFaults {
     Restart,
     /// A message to the node is lost, and then the node restarts.
     LossAndRestart,
+}
+
+/// A set of nodes that is `Copy`.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(crate) struct NodeBits([u128; 2]);
+
+impl NodeBits {
+    pub(crate) fn iter(self) -> impl Iterator<Item = NodeId> {
+        let has = move |id: &NodeId| self.0[id.index() / 128] >> (id.index() % 128) & 1 == 1;
+        (0..=u8::MAX).map(NodeId).filter(has)
+    }
+}
+
+impl FromIterator<NodeId> for NodeBits {
+    fn from_iter<I: IntoIterator<Item = NodeId>>(nodes: I) -> Self {
+        let mut bits = [0; 2];
+        nodes.into_iter().for_each(|id| bits[id.index() / 128] |= 1 << (id.index() % 128));
+        NodeBits(bits)
+    }
 }
 
 /// How a check has simulated its scenario.
@@ -163,7 +182,7 @@ impl FailureFacts {
             self.add_later_faults(scenario.to_mut());
         }
         if self.lacks_crashes(&scenario) {
-            scenario.to_mut().allow_excluded_crashes(None);
+            scenario.to_mut().crash_only(self.markers.excluded_crashes.iter());
         }
         if self.recovery(&scenario).is_some() && (self.assumes_loss || self.loses_in_flight()) {
             self.change_rules(scenario.to_mut(), |rules| rules.despite_loss = true);
@@ -186,7 +205,7 @@ impl FailureFacts {
         let mut wider = self.with_cuts(scenario).into_owned();
         self.add_later_faults(&mut wider);
         if self.lacks_crashes(scenario) {
-            wider.allow_excluded_crashes(None);
+            wider.crash_only(self.markers.excluded_crashes.iter());
         }
         if lacks_loss {
             self.change_rules(&mut wider, |rules| rules.despite_loss = true);
@@ -231,7 +250,9 @@ impl FailureFacts {
     }
 
     fn lacks_crashes<P: Protocol>(&self, scenario: &Scenario<P>) -> bool {
-        self.markers.crashes_excluded && scenario.may_crash.is_some()
+        let is_excluded = |id: NodeId| id.index() < scenario.nodes && !scenario.can_crash(id);
+        self.markers.excluded_crashes != NodeBits::default()
+            && self.markers.excluded_crashes.iter().any(is_excluded)
     }
 
     fn lacks_later_faults<P: Protocol>(&self, scenario: &Scenario<P>) -> bool {

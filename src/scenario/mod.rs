@@ -80,8 +80,9 @@ pub(crate) use temporal::{ClaimKind, Claims};
 
 use std::collections::BTreeMap;
 
-use crate::protocol::{ClientId, Links, NodeId, Outbox, Protocol, Step};
+use crate::protocol::{Act, ClientId, Links, NodeId, Outbox, Protocol, Step};
 use crate::scenario::invariant::Goal;
+use crate::util::lists::distinct;
 use crate::util::names::choose_among;
 
 pub use rules::{
@@ -404,11 +405,22 @@ impl<P: Protocol> Scenario<P> {
             && !self.is_byzantine_node(node)
     }
 
-    /// Replaces `may_crash` with `nodes`, and allows at least one crash and one restart.
-    pub(crate) fn allow_excluded_crashes(&mut self, nodes: Option<Vec<NodeId>>) {
-        self.may_crash = nodes;
-        self.faults.crashes = self.faults.crashes.max(1);
-        self.faults.restarts = self.faults.restarts.max(1);
+    /// Lets these nodes crash and restart with their disks, and no others that the prefix does not crash.
+    pub(crate) fn crash_only(&mut self, nodes: impl IntoIterator<Item = NodeId>) {
+        let prefix = self.prefix.as_ref().map_or(&[][..], |(_, steps)| steps);
+        let in_prefix = |act: Act<P>| prefix.iter().filter(move |step| step.act == act);
+        let count = |act| u16::try_from(in_prefix(act).count()).unwrap_or(u16::MAX);
+
+        let crashed = in_prefix(Act::Crash).map(|step| step.node);
+        self.may_crash = Some(distinct(nodes.into_iter().chain(crashed)));
+        let needed = count(Act::Crash).saturating_add(1);
+        self.faults.crashes = self.faults.crashes.max(needed);
+        self.faults.restarts = self.faults.restarts.max(needed);
+        self.faults.wipes = count(Act::Wiped);
+        if self.has_explicit_kinds() {
+            self.storm.kinds = FaultKinds { crashes: true, wipes: false, ..self.storm.kinds };
+            self.storm.named = true;
+        }
     }
 
     /// Returns the initial reading of the clock of `node`, if it has one.

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use crate::protocol::NodeId;
 use crate::protocol::cuts::Cuts;
 use crate::protocol::node::{HANDLER_PANIC, SYSTEM_PANIC};
-use crate::scenario::failure::{LaterFaults, SimulationSetting};
+use crate::scenario::failure::{LaterFaults, NodeBits, SimulationSetting};
 
 const RECOVERY: &str = "after faults stop, ";
 const LOSSY_RECOVERY: &str = "after faults stop with ";
@@ -24,7 +24,7 @@ pub(crate) const NONDETERMINISM: &str = "the handler of `";
 const PANIC: &str = " panicked: ";
 const NOT_LINEARIZABLE: &str = " cannot be placed: ";
 const SIGNATURE: &str = " [signature ";
-const EXCLUDED_CRASH: [(bool, &str); 1] = [(true, " [with crashes of any node]")];
+const EXCLUDED_CRASHES: (&str, &str) = (" [with crashes of ", "]");
 /// It comes before the faults that follow it in time.
 const LOSS_IN_FLIGHT: [(bool, &str); 1] = [(true, " [with drops]")];
 const EFFORT: (&str, &str) = (" [simulation: found after ", " runs]");
@@ -94,8 +94,8 @@ pub(crate) struct MarkedReason<'a> {
 /// What only the check that has found a failure knows, in the order of the markers.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Markers {
-    /// Whether a short check has crashed a node that `may_crash` excludes.
-    pub(crate) crashes_excluded: bool,
+    /// The nodes that a short check has crashed, although `may_crash` excludes them.
+    pub(crate) excluded_crashes: NodeBits,
     /// Whether a violation of `converges` needs the loss of the messages in flight.
     pub(crate) loses_in_flight: bool,
     pub(crate) later: LaterFaults,
@@ -118,11 +118,17 @@ impl MarkedReason<'_> {
         let (rest, effort_to_find) = effort().unwrap_or((rest, None));
         let (rest, later) = strip(rest, &LATER_FAULTS);
         let (rest, loses_in_flight) = strip(rest, &LOSS_IN_FLIGHT);
-        let (text, crashes_excluded) = strip(rest, &EXCLUDED_CRASH);
+        let crashes = || {
+            let (rest, ids) =
+                rest.strip_suffix(EXCLUDED_CRASHES.1)?.rsplit_once(EXCLUDED_CRASHES.0)?;
+            let ids = ids.split(", ").map(|id| id.strip_prefix('n')?.parse().ok().map(NodeId));
+            Some((rest, ids.collect::<Option<NodeBits>>()?))
+        };
+        let (text, excluded_crashes) = crashes().unwrap_or((rest, NodeBits::default()));
         MarkedReason {
             text,
             markers: Markers {
-                crashes_excluded,
+                excluded_crashes,
                 loses_in_flight,
                 later,
                 effort_to_find,
@@ -147,10 +153,13 @@ impl fmt::Display for MarkedReason<'_> {
         fn marker<T: PartialEq>(value: T, markers: &[(T, &'static str)]) -> &'static str {
             markers.iter().find(|(marked, _)| *marked == value).map_or("", |(_, marker)| marker)
         }
-        let Markers { crashes_excluded, loses_in_flight, later, effort_to_find, simulation } =
+        let Markers { excluded_crashes, loses_in_flight, later, effort_to_find, simulation } =
             self.markers;
         f.write_str(self.text)?;
-        f.write_str(marker(crashes_excluded, &EXCLUDED_CRASH))?;
+        let ids = Vec::from_iter(excluded_crashes.iter().map(|id| id.to_string()));
+        if !ids.is_empty() {
+            write!(f, "{}{}{}", EXCLUDED_CRASHES.0, ids.join(", "), EXCLUDED_CRASHES.1)?;
+        }
         f.write_str(marker(loses_in_flight, &LOSS_IN_FLIGHT))?;
         f.write_str(marker(later, &LATER_FAULTS))?;
         if let Some(runs) = effort_to_find {

@@ -32,7 +32,7 @@ const SEED_ENV_VAR: &str = "SPLITBRAIN_SEED";
 const BUDGET_ENV_VAR: &str = "SPLITBRAIN_BUDGET";
 
 const KNOCKOUTS_ADVICE: &str =
-    "CheckOptions::knockouts tests whether any property needs each timer and each disk";
+    "CheckOptions::knockouts tests whether any property needs each timer and durable state";
 
 /// # The default check
 // With the bound on each method, the compiler's error says what to write.
@@ -213,6 +213,12 @@ impl CheckOptions {
             Ok(kind) => self.request.warnings.allowed.push(kind),
             Err(why) => panic!("{why}"),
         }
+        self
+    }
+
+    /// [Allows](Self::allow) every warning, so that no short check runs.
+    pub fn no_warnings(mut self) -> Self {
+        self.request.warnings.allowed = WarningKind::all().collect();
         self
     }
 

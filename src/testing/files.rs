@@ -52,15 +52,18 @@ pub(super) fn save_views(
 ) -> Result<PathBuf, FileError> {
     let diagram = path.with_extension("svg");
     write_whole(&diagram, &file.to_svg(scenario, &Highlights::USUAL))?;
-
-    let steps = rendered.steps_in_words().join("\n");
-    let listing = format!("{}\nStep by step\n\n{steps}\n", rendered.to_text());
-    write_whole(&path.with_extension("txt"), &listing)?;
+    write_whole(&path.with_extension("txt"), &listing(rendered))?;
 
     let Some(html) = play_page(scenario, file) else { return Ok(diagram) };
     let page = path.with_extension("html");
     write_whole(&page, &html)?;
     Ok(page)
+}
+
+/// Returns the contents of a trace's `.txt` file.
+pub(super) fn listing(rendered: &RenderedTrace) -> String {
+    let steps = rendered.steps_in_words().join("\n");
+    format!("{}\nStep by step\n\n{steps}\n", rendered.to_text())
 }
 
 /// Saves a counterexample of real programs with its longer views, and returns its path.

@@ -2,9 +2,11 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::counterexample::FileError;
+use crate::check::warnings::isolated;
+use crate::counterexample::{FileError, write_whole};
+use crate::explain::Highlights;
 use crate::testing::Warning;
-use crate::testing::files::{file_stem, save_as, save_views};
+use crate::testing::files::{file_stem, listing, save_as};
 
 impl Warning {
     /// Saves its trace in `folder` as a counterexample, with a listing (`.txt`) and a diagram (`.svg`)
@@ -21,7 +23,15 @@ impl Warning {
     fn save_in(&self, folder: &Path) -> Result<Option<PathBuf>, FileError> {
         let Some((scenario, file)) = self.trace() else { return Ok(None) };
         let path = save_as(scenario, file, folder, &file_stem(&file.scenario, self.kind().name()))?;
-        save_views(scenario, file, &file.render(scenario), &path)?;
+
+        // There is no page to play it, which would take steps beyond the trace. Even `Debug` may panic
+        // outside the scenario.
+        let text = isolated(|| Ok(listing(&file.render(scenario))));
+        let text = text.unwrap_or_else(|why| format!("The trace cannot be shown, because {why}\n"));
+        write_whole(&path.with_extension("txt"), &text)?;
+        if let Ok(diagram) = isolated(|| Ok(file.to_svg(scenario, &Highlights::USUAL))) {
+            write_whole(&path.with_extension("svg"), &diagram)?;
+        }
         Ok(Some(path))
     }
 }

@@ -9,12 +9,12 @@ use crate::invariants::violated;
 use crate::protocol::{Act, Step};
 use crate::scenario::facts::name_timers;
 use crate::scenario::{Faults, Invariant, InvariantKind, NO_PANIC};
-use crate::system::SearchState;
-use crate::system::replay::without_monitors;
+use crate::system::replay::{replay, without_monitors};
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{
     AnyInvariant, AnyScenario, AnyStep, DuplicatedRun, TimerStage, timer_kind,
 };
+use crate::system::{Replay, SearchState};
 use crate::util::words::pluralize;
 
 /// The search for a run that sets a timer which the simulated runs have only cancelled.
@@ -93,7 +93,12 @@ fn can_set(
                 false => Ok(()),
             }
         });
-    let report = check.explore(&without_monitors(scenario).invariant(is_unset), SETS_TIMER)?;
+    let asking = without_monitors(scenario).invariant(is_unset);
+    let prefix = scenario.prefix.as_ref().map_or(&[][..], |(_, steps)| steps);
+    if matches!(replay(&asking, prefix, None), Replay::Breaks { .. }) {
+        return Ok(true);
+    }
+    let report = check.explore(&asking, SETS_TIMER)?;
     Ok(report.is_some_and(|report| report.is_violated()))
 }
 

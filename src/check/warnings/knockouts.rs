@@ -9,6 +9,7 @@ use crate::check::warnings::warning::name_nodes;
 use crate::check::warnings::{Warning, WarningKind};
 use crate::protocol::node::Knockout;
 use crate::scenario::facts::name_timers;
+use crate::scenario::verdict::Verdict;
 use crate::simulate::campaign::{Extras, simulate};
 use crate::simulate::{Campaign, Sampler};
 use crate::system::untyped::{AnyScenario, TimerStage};
@@ -18,6 +19,13 @@ const FIRST_RUNS: u64 = 30;
 const FIRST_WORK: u64 = 1_000_000;
 /// The budget for the others. It grows with the user's.
 const BUDGET: f64 = 0.01;
+
+enum Outcome {
+    Survives(Survival),
+    Violates(String),
+    MissesGoal,
+    Undecided,
+}
 
 /// How a knockout has gone unnoticed.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -60,7 +68,8 @@ pub(super) fn warn(runner: &mut Runner<'_>) {
                 "{} forgets everything when it restarts",
                 name_nodes(scenario, &nodes, "or")
             );
-            let advice = "if its state must survive, add an invariant that says so";
+            let advice =
+                "if its state must survive, add an invariant that says so, and inputs that need it";
             let mut warning =
                 Warning::new(WarningKind::UnneededState, survival.message(&change), advice);
             warning.nodes = nodes;
@@ -82,7 +91,7 @@ impl Survival {
 
 fn timer_advice(scenario: &AnyScenario) -> &'static str {
     if scenario.allows_loss() {
-        "if it must fire, add a property on progress that says why"
+        "if it must fire, add a property on progress that says why; a deadline needs `despite_cuts`"
     } else {
         "this scenario loses no messages; if it is a retry, add `drops: 1` and a property on progress"
     }
@@ -101,31 +110,42 @@ fn try_knockout(runner: &mut Runner<'_>, knockout: Knockout) -> Option<Survival>
     let budget = BUDGET * runner.request.budget.max(1.0);
     let scenario =
         AnyScenario { protocol: scenario.protocol.knocked_out(knockout), ..scenario.clone() };
-    let survival = runner.attempt(kind, |check| survives(check, scenario, budget))?;
-    if survival.is_none() {
-        runner.warnings.tried.push(format!("a knockout of {subject}"));
+    match runner.attempt(kind, |check| check_knockout(check, scenario, budget))? {
+        Outcome::Survives(survival) => return Some(survival),
+        Outcome::Violates(name) => {
+            runner.tried(format!("a knockout of {subject} (violates `{name}`)"))
+        }
+        Outcome::MissesGoal => {
+            runner.tried(format!("a knockout of {subject} (only misses a goal)"))
+        }
+        Outcome::Undecided => runner.tried(format!("a knockout of {subject} (undecided)")),
     }
-    survival
+    None
 }
 
-fn survives(
+fn check_knockout(
     check: &mut ShortCheck<'_>,
     mut scenario: AnyScenario,
     budget: f64,
-) -> Result<Option<Survival>, String> {
+) -> Result<Outcome, String> {
     let request = check.request(budget);
     if request.simulates && scenario.prefix.is_none() {
         scenario.storm.repeats = request.repeats;
         let campaign = Campaign { threads: 1, ..Campaign::new(FIRST_RUNS, request.seed) };
         let turn = &mut Turn::new(&mut check.observer, FIRST_WORK, Ending::Interrupt);
-        if simulate(&scenario, &campaign, Sampler::Both, Extras::default(), turn)?.failure.is_some()
-        {
-            return Ok(None);
+        let simulated = simulate(&scenario, &campaign, Sampler::Both, Extras::default(), turn)?;
+        if let Some(failure) = simulated.failure {
+            return Ok(Outcome::Violates(failure.violation.invariant));
         }
     }
 
     let report = check.check(&scenario, request)?;
     let has_known = report.known.iter().any(|known| known.first.is_some());
-    let survival = if report.holds() && !has_known { Survival::Proved } else { Survival::Sampled };
-    Ok((report.holds() || report.lacks_only_proof()).then_some(survival))
+    Ok(match report.verdict() {
+        Some(Verdict::Holds { .. }) if !has_known => Outcome::Survives(Survival::Proved),
+        Some(Verdict::Violated { invariant, .. }) => Outcome::Violates(invariant.clone()),
+        Some(Verdict::Vacuous { .. }) => Outcome::MissesGoal,
+        _ if report.holds() || report.lacks_only_proof() => Outcome::Survives(Survival::Sampled),
+        _ => Outcome::Undecided,
+    })
 }

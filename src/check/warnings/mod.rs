@@ -19,6 +19,7 @@ use crate::system::untyped::{AnyScenario, TimerUse};
 
 pub(crate) use free::checks_progress;
 use short::Runner;
+pub(crate) use short::isolated;
 pub use warning::{Warning, WarningKind};
 
 /// Which warnings to look for.

@@ -1,17 +1,15 @@
 //! The short checks just outside a scenario: with more inputs, more crashes, or one more property.
 
 use crate::check::warnings::short::{Runner, Share};
-use crate::check::warnings::survey::{can_restart, reaccepted_inputs};
+use crate::check::warnings::survey::{Survey, can_restart, reaccepted_inputs};
 use crate::check::warnings::warning::name_nodes;
 use crate::check::warnings::{Warning, WarningKind};
 use crate::counterexample::finish::{Finished, Given};
 use crate::protocol::{Act, ClientId, NodeId};
-use crate::scenario::FaultKinds;
-use crate::scenario::failure::SimulationSetting;
-use crate::scenario::reason_format::MarkedReason;
+use crate::scenario::failure::{LaterFaults, SimulationSetting};
+use crate::scenario::reason_format::is_panic;
 use crate::system::replay::without_monitors;
 use crate::system::untyped::{AnyScenario, AnyStep};
-use crate::util::lists::distinct;
 
 // A check that ends as a sample has done about eight budgets of work. A search may take two and a half
 // times its share, with its reduced part and its narrower bounds.
@@ -94,7 +92,7 @@ fn repeat_inputs(runner: &mut Runner<'_>) {
             runner
                 .warn(Warning::new(WarningKind::RepeatedInputs, message, advice).with_trace(found));
         }
-        Some(None) => runner.warnings.tried.push("repeated scripts".to_string()),
+        Some(None) => runner.tried("repeated scripts".to_string()),
         None => {}
     }
 }
@@ -109,27 +107,23 @@ fn with_scripts_repeated(scenario: &AnyScenario, times: usize) -> AnyScenario {
 
 /// Records that the check of a fix must repeat the scripts too, unless it does not simulate.
 fn needing_repeats(mut found: Finished) -> Finished {
-    let MarkedReason { text, mut markers } = MarkedReason::parse(&found.file.reason);
+    let mut markers = found.file.markers();
     if markers.simulation != SimulationSetting::Off {
         markers.simulation = SimulationSetting::InputsRepeat;
     }
-    found.file.reason = MarkedReason { text, markers }.to_string();
+    found.file.set_markers(markers);
     found
 }
 
-/// Returns whether each client sends a prefix of its script, apart from the retries that it may make.
+/// Returns whether each client sends a prefix of its script.
 fn follows_scripts(scenario: &AnyScenario, trace: &[AnyStep]) -> bool {
     scenario.lanes.iter().zip((0..=u8::MAX).map(ClientId)).all(|(script, sender)| {
-        let mut script = Vec::from_iter(script.inputs.iter().map(|(_, input)| input));
-        let mut sent = Vec::from_iter(trace.iter().filter_map(|step| match &step.act {
+        let script = Vec::from_iter(script.inputs.iter().map(|(_, input)| input));
+        let sent = trace.iter().filter_map(|step| match &step.act {
             Act::Input { client, input } if *client == sender => Some(input),
             _ => None,
-        }));
-        if scenario.retries() {
-            script.dedup();
-            sent.dedup();
-        }
-        script.starts_with(&sent)
+        });
+        script.starts_with(&Vec::from_iter(sent))
     })
 }
 
@@ -147,62 +141,68 @@ fn crash_excluded_nodes(runner: &mut Runner<'_>) {
         if excluded.is_empty() {
             return Ok(None);
         }
-        let crashing = with_crashes_of(scenario, &excluded);
-        let given = Given { crashes_excluded: true, ..given(&crashing) };
-        match check.search(given, SEARCH_CRASH)? {
-            None => check.sample(given, SAMPLE_CRASH),
-            found => Ok(found),
-        }
+        let mut crashing = variant(scenario);
+        crashing.crash_only(excluded.iter().copied());
+        let excluded_crashes = excluded.iter().copied().collect();
+        let given = Given { excluded_crashes, ..given(&crashing) };
+        let found = match check.search(given, SEARCH_CRASH)? {
+            None => check.sample(given, SAMPLE_CRASH)?,
+            found => found,
+        };
+        Ok(found.map(|found| excluded_crash(found, &crashing)))
     });
-    let Some(found) = found.filter(|_| !excluded.is_empty()) else { return };
-    let Some(found) = found else {
-        let names = name_nodes(scenario, &excluded, "or");
-        return runner.warnings.tried.push(format!("a crash of {names}"));
-    };
-
-    let crashes = found.file.steps.iter().filter(|step| step.act == Act::Crash);
-    let nodes = distinct(crashes.map(|step| step.node).filter(is_excluded));
-    if nodes.is_empty() {
-        return runner.warn(missed(found));
+    match found {
+        Some(Some(warning)) => runner.warn(warning),
+        Some(None) if !excluded.is_empty() => {
+            runner.tried(format!("a crash of {}", name_nodes(scenario, &excluded, "or")));
+        }
+        _ => {}
     }
-    let (crash, them) = if nodes.len() == 1 {
-        ("crashes and restarts", "it")
-    } else {
-        ("crash and restart", "them")
-    };
-    let names = name_nodes(scenario, &nodes, "and");
-    let message = format!("`{}` is violated if {names} {crash}", found.file.invariant);
-    let advice = format!(
-        "if that can happen, add {them} to Scenario::may_crash, and keep in `restart` what is on disk"
-    );
-    let mut warning = Warning::new(WarningKind::ExcludedCrash, message, advice).with_trace(found);
-    warning.nodes = nodes;
-    runner.warn(warning);
 }
 
-/// Returns the scenario in which only these nodes crash, and keep their disks.
-fn with_crashes_of(scenario: &AnyScenario, nodes: &[NodeId]) -> AnyScenario {
-    let mut crashing = variant(scenario);
-    crashing.allow_excluded_crashes(Some(nodes.to_vec()));
-    crashing.faults.wipes = 0;
-    if scenario.has_explicit_kinds() {
-        crashing.storm.kinds = FaultKinds { crashes: true, wipes: false, ..scenario.storm.kinds };
-        crashing.storm.named = true;
+/// Returns the warning for a counterexample of the scenario in which excluded nodes are `crashing`.
+fn excluded_crash(found: Finished, crashing: &AnyScenario) -> Warning {
+    let nodes = Vec::from_iter(found.file.markers().excluded_crashes.iter());
+    if nodes.is_empty() {
+        return missed(found);
     }
-    crashing
+    let is_restart = |step: &AnyStep| step.act == Act::Restart && nodes.contains(&step.node);
+    let restarts =
+        found.file.steps.iter().any(is_restart) || found.file.markers().later != LaterFaults::None;
+    let keeps_state = || Survey::of(crashing).keeping_state.iter().any(|id| nodes.contains(id));
+
+    let (them, crash, restart) = match nodes.len() {
+        1 => ("it", "crashes", "restarts"),
+        _ => ("them", "crash", "restart"),
+    };
+    let advice = format!("if that can happen, add {them} to Scenario::may_crash");
+    let (change, advice) = match restarts {
+        false => (crash.to_string(), advice),
+        true if keeps_state() => (format!("{crash} and {restart}"), advice),
+        true => (
+            format!("{crash} and {restart} empty"),
+            advice + ", and keep in `restart` what is on disk",
+        ),
+    };
+    let names = name_nodes(crashing, &nodes, "and");
+    let message = format!("`{}` is violated if {names} {change}", found.file.invariant);
+    let mut warning = Warning::new(WarningKind::ExcludedCrash, message, advice).with_trace(found);
+    warning.nodes = nodes;
+    warning
 }
 
 fn look_for_stuck_inputs(runner: &mut Runner<'_>) {
     let scenario = &runner.pass.scenario;
     let stays_down = scenario.faults.crashes > 0 && scenario.faults.restarts == 0;
-    // `recovers` does not support clocks.
-    if stays_down || !scenario.clocks.of.is_empty() || scenario.scripted_inputs().is_empty() {
+    // `recovers` does not support clocks, and would go on past a known violation.
+    let is_supported = scenario.clocks.of.is_empty() && scenario.protocol.set_aside().is_empty();
+    if stays_down || !is_supported || scenario.scripted_inputs().is_empty() {
         return;
     }
 
     let found = runner.attempt(WarningKind::StuckInput, |check| {
         let mut asking = without_monitors(&variant(scenario));
-        let inputs = reaccepted_inputs(&asking);
+        let inputs = reaccepted_inputs(scenario);
         asking.invariants.extend(inputs.iter().map(|input| scenario.acceptance(*input)));
         if inputs.is_empty() {
             return Ok(None);
@@ -215,17 +215,22 @@ fn look_for_stuck_inputs(runner: &mut Runner<'_>) {
     });
     let Some((inputs, found)) = found.flatten() else { return };
     let Some(found) = found else {
-        return runner.warnings.tried.push("whether inputs are accepted again".to_string());
+        return runner.tried("whether inputs are accepted again".to_string());
     };
 
     let Some(input) = inputs.iter().find(|it| it.property_name() == found.file.invariant) else {
         return runner.warn(missed(found));
     };
-    let message = format!(
-        "after faults stop, {} forever",
-        scenario.with_node_names(&scenario.refusal(*input))
-    );
-    let advice =
-        "a node may wait for an answer that never comes; add Invariant::responds, and a retry";
+    let refusal = scenario.with_node_names(&scenario.refusal(*input));
+    let (message, advice) = match is_panic(&found.file.reason) {
+        true => (
+            format!("after faults stop, there is a panic while {refusal}"),
+            "the scenario's bounds may hide it; add Invariant::responds",
+        ),
+        false => (
+            format!("after faults stop, {refusal} forever"),
+            "a node may wait for an answer that never comes; add Invariant::responds, and a retry",
+        ),
+    };
     runner.warn(Warning::new(WarningKind::StuckInput, message, advice).with_trace(found));
 }

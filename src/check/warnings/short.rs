@@ -25,6 +25,8 @@ use crate::system::untyped::AnyScenario;
 
 /// The work of shrinking one trace.
 const SHRINKING_WORK: u64 = 2_000_000;
+/// A search with less than this budget would miss even a violation in two steps.
+const MIN_SEARCH_BUDGET: f64 = 0.0001;
 /// The kinds of simulated run, which get equal shares.
 const SAMPLERS: [Sampler; 3] = [Sampler::Both, Sampler::Paced, Sampler::Tail];
 
@@ -64,6 +66,13 @@ impl<'a> Runner<'a> {
         let is_new = self.warnings.found.iter().all(|old| old.message() != warning.message());
         if is_new && self.wants(warning.kind()) {
             self.warnings.found.push(warning);
+        }
+    }
+
+    /// Records a short check that has found nothing, unless a limit has ended it.
+    pub(super) fn tried(&mut self, subject: String) {
+        if self.observer.reached_limit().is_none() {
+            self.warnings.tried.push(subject);
         }
     }
 
@@ -111,7 +120,7 @@ impl<'a> Runner<'a> {
 }
 
 /// Returns any panic of `work` as an error. Outside the scenario, even a constraint may panic.
-fn isolated<T>(work: impl FnOnce() -> Result<T, String>) -> Result<T, String> {
+pub(crate) fn isolated<T>(work: impl FnOnce() -> Result<T, String>) -> Result<T, String> {
     let message = match catch_unwind(AssertUnwindSafe(|| try_user_code(work))) {
         Ok(Ok(result)) => return result,
         Ok(Err(Panicked(message))) => message,
@@ -170,7 +179,7 @@ impl ShortCheck<'_> {
         if self.request.engine == Some(Engine::Simulate) {
             return Ok(None);
         }
-        let budget = self.budget(share) / step_cost(scenario) as f64;
+        let budget = (self.budget(share) / step_cost(scenario) as f64).max(MIN_SEARCH_BUDGET);
         self.check(scenario, CheckRequest { simulates: false, ..self.request(budget) }).map(Some)
     }
 

@@ -61,47 +61,72 @@ impl Survey {
 
 /// Returns whether a node can crash and restart in the first state, without a panic.
 pub(super) fn can_restart(scenario: &AnyScenario, id: NodeId) -> bool {
-    Walker::start(&without_monitors(scenario), 0).restarted(id, Act::Restart).is_some()
+    let scenario = AnyScenario { prefix: None, ..without_monitors(scenario) };
+    Walker::start(&scenario, 0).restarted(id, Act::Restart).is_some()
 }
 
 /// Returns the inputs that nodes refuse at times, but seem meant to accept again by themselves.
 ///
-/// Without faults, such an input is accepted after the start and after every scripted input, with no
-/// further input between. That excludes one that is valid only once, or only after another. Of the
-/// inputs that are always accepted together, only the first is returned.
+/// That excludes an input that is valid only once or only after another, and one for a node whose role
+/// others take over. Of the inputs that are always accepted together, only the first is returned.
 pub(super) fn reaccepted_inputs(scenario: &AnyScenario) -> Vec<ScriptedInput> {
-    let scenario = &AnyScenario { faults: Faults::NONE, ..scenario.clone() };
+    let scenario = &AnyScenario { prefix: None, ..without_monitors(scenario) };
     let inputs = scenario.scripted_inputs();
-    // By the last input, or `None` before the first: the inputs that some walk has accepted after it.
-    let mut accepted_after = BTreeMap::<Option<ScriptedInput>, BTreeSet<ScriptedInput>>::new();
-    // By input: the targets that have accepted it in each state.
-    let mut acceptors = vec![Vec::new(); inputs.len()];
-
+    // By input: the running nodes that have refused it in each state.
+    let mut refusers = vec![Vec::new(); inputs.len()];
+    let mut is_handed_over = vec![false; inputs.len()];
     for run in 0..WALKS {
         let mut walker = Walker::start(scenario, run);
-        accepted_after.entry(None).or_default().extend(walker.fork().accepted_soon(&inputs));
+        let at_start = Vec::from_iter(inputs.iter().map(|input| walker.refusers(*input)));
         for _ in 0..WALK_STEPS {
-            let sent = walker.state.ledger.lanes.clone();
-            let Some(step) = walker.advance(|_| true) else { break };
-            for (input, acceptors) in inputs.iter().zip(&mut acceptors) {
-                acceptors.push(walker.acceptors(*input));
+            for (index, input) in inputs.iter().enumerate() {
+                let (to, _) = scenario.scripted(*input);
+                let takes_over = |id: &NodeId| !to.admits(*id) && walker.accepts(*id, *input);
+                is_handed_over[index] |= at_start[index].iter().any(takes_over);
+                let targets = walker.refusers(*input).into_iter().filter(|id| to.admits(*id));
+                refusers[index].push(Vec::from_iter(targets));
             }
-            if let Act::Input { client, .. } = step.act {
-                let last = ScriptedInput { client, position: sent[usize::from(client.0)] };
-                let soon = walker.fork().accepted_soon(&inputs);
-                accepted_after.entry(Some(last)).or_default().extend(soon);
+            if walker.advance(|_| true).is_none() {
+                break;
             }
         }
     }
 
-    let is_candidate = |&index: &usize| {
-        let (to, _) = scenario.scripted(inputs[index]);
-        let targets = scenario.node_ids().filter(|id| to.admits(*id)).count();
-        acceptors[index].iter().any(|nodes| nodes.len() < targets)
-            && !acceptors[..index].contains(&acceptors[index])
-            && accepted_after.values().all(|accepted| accepted.contains(&inputs[index]))
+    let is_refused = |index: &usize| refusers[*index].iter().any(|nodes| !nodes.is_empty());
+    let candidates = (0..inputs.len()).filter(is_refused).filter(|index| !is_handed_over[*index]);
+    let mut candidates = Vec::from_iter(candidates);
+    let lasting =
+        accepted_at_rest(scenario, &Vec::from_iter(candidates.iter().map(|at| inputs[*at])));
+    candidates.retain(|index| lasting.contains(&inputs[*index]));
+
+    let mut seen = BTreeSet::new();
+    candidates.retain(|index| seen.insert(&refusers[*index]));
+    candidates.into_iter().map(|index| inputs[index]).collect()
+}
+
+/// Returns those of `inputs` that some walk without faults accepts once it has settled, both after the
+/// start and after each scripted input.
+fn accepted_at_rest(scenario: &AnyScenario, inputs: &[ScriptedInput]) -> Vec<ScriptedInput> {
+    let scenario = &AnyScenario { faults: Faults::NONE, ..scenario.clone() };
+    // By the last input, or `None` before the first: the inputs that no walk has accepted after it.
+    let mut refused_after = BTreeMap::<Option<ScriptedInput>, Vec<ScriptedInput>>::new();
+    let mut settle = |walker: &Walker<'_>, last| {
+        walker.fork().settle(refused_after.entry(last).or_insert_with(|| inputs.to_vec()));
     };
-    (0..inputs.len()).filter(is_candidate).map(|index| inputs[index]).collect()
+    for run in (0..WALKS).filter(|_| !inputs.is_empty()) {
+        let mut walker = Walker::start(scenario, run);
+        settle(&walker, None);
+        for _ in 0..WALK_STEPS {
+            let sent = walker.state.ledger.lanes.clone();
+            let Some(step) = walker.advance(|_| true) else { break };
+            if let Act::Input { client, .. } = step.act {
+                let position = sent[usize::from(client.0)];
+                settle(&walker, Some(ScriptedInput { client, position }));
+            }
+        }
+    }
+    let is_accepted = |input: &ScriptedInput| refused_after.values().all(|it| !it.contains(input));
+    inputs.iter().copied().filter(is_accepted).collect()
 }
 
 /// A random walk that prefers deliveries and inputs, so that requests finish.
@@ -144,27 +169,34 @@ impl<'a> Walker<'a> {
         (self.state.panicked.is_none() && self.scenario.includes(&self.state.world)).then_some(step)
     }
 
-    /// Returns the targets of an input that accept it now.
-    fn acceptors(&self, input: ScriptedInput) -> Vec<NodeId> {
-        let (to, input) = self.scenario.scripted(input);
-        let accepts = |id: &NodeId| {
-            let node = &self.state.world.nodes[id.index()];
-            to.admits(*id) && node.accepts(&self.scenario.protocol, *id, input)
-        };
-        self.scenario.node_ids().filter(accepts).collect()
+    fn accepts(&self, id: NodeId, input: ScriptedInput) -> bool {
+        let (_, input) = self.scenario.scripted(input);
+        self.state.world.nodes[id.index()].accepts(&self.scenario.protocol, id, input)
     }
 
-    /// Continues without inputs, and returns those of `inputs` that a target accepts on the way.
-    fn accepted_soon(mut self, inputs: &[ScriptedInput]) -> Vec<ScriptedInput> {
-        let mut refused = inputs.to_vec();
-        for _ in 0..WALK_STEPS {
-            refused.retain(|input| self.acceptors(*input).is_empty());
+    /// Returns the running nodes that refuse an input now, whether or not they are its targets.
+    fn refusers(&self, input: ScriptedInput) -> Vec<NodeId> {
+        let refuses =
+            |id: &NodeId| self.state.world.nodes[id.index()].up && !self.accepts(*id, input);
+        self.scenario.node_ids().filter(refuses).collect()
+    }
+
+    /// Continues without inputs. Removes those of the `refused` inputs that a target accepts at the end
+    /// of the walk, or in its second half.
+    fn settle(mut self, refused: &mut Vec<ScriptedInput>) {
+        for step in 0..WALK_STEPS {
             let is_internal = |step: &AnyStep| !matches!(step.act, Act::Input { .. });
-            if refused.is_empty() || self.advance(is_internal).is_none() {
+            let has_ended = refused.is_empty() || self.advance(is_internal).is_none();
+            if has_ended || step >= WALK_STEPS / 2 {
+                refused.retain(|input| {
+                    let (to, _) = self.scenario.scripted(*input);
+                    !self.scenario.node_ids().any(|id| to.admits(id) && self.accepts(id, *input))
+                });
+            }
+            if has_ended {
                 break;
             }
         }
-        inputs.iter().copied().filter(|input| !refused.contains(input)).collect()
     }
 
     /// Returns a running node after a crash and `restart`, unless that panics.

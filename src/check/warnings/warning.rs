@@ -4,6 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 use std::sync::Arc;
 
+use crate::check::warnings::isolated;
 use crate::counterexample::Counterexample;
 use crate::counterexample::finish::Finished;
 use crate::explain::CompactDiagram;
@@ -54,6 +55,10 @@ const NAMES: [(WarningKind, &str); 9] = [
 ];
 
 impl WarningKind {
+    pub(crate) fn all() -> impl Iterator<Item = WarningKind> {
+        NAMES.into_iter().map(|(kind, _)| kind)
+    }
+
     /// Returns the name that reports print, such as `no-progress`.
     pub fn name(self) -> &'static str {
         NAMES.iter().find(|(kind, _)| *kind == self).expect("every kind has a name").1
@@ -136,9 +141,10 @@ impl Warning {
         Some(Violation { invariant: file.invariant.clone(), reason })
     }
 
-    /// Returns the diagram of its shrunk trace, if it has a trace.
+    /// Returns the diagram of its shrunk trace, if it has one whose values can be shown without a panic.
     pub fn diagram(&self) -> Option<CompactDiagram> {
-        self.trace().map(|(scenario, file)| file.diagram(scenario))
+        let (scenario, file) = self.trace()?;
+        isolated(|| Ok(file.diagram(scenario))).ok()
     }
 
     /// Returns the counterexample, and the variant of the scenario in which it was found.

@@ -44,6 +44,12 @@ impl WarningList {
         let title = title(model, request);
         self.unfinished.extend(new.unfinished.iter().map(|it| format!("{title}: {it}")));
         for warning in new.found {
+            // One scenario may be both explored and simulated.
+            let is_same =
+                |old: &Entry| old.title == title && old.warning.message() == warning.message();
+            if self.entries.iter().any(is_same) {
+                continue;
+            }
             let folder = Path::new(&flags.save).join(FOLDER);
             let saved = if flags.no_save { Ok(None) } else { warning.save(folder) };
             let saved = saved.unwrap_or_else(|error| {

@@ -80,6 +80,8 @@ pub(crate) fn check<S: Solution>(lab: &dyn AnyModel, job: &Job) -> Option<StageR
     let (mut sampled, mut proved) = (simulated.sampled, Vec::new());
     if stage.is_searched {
         let options = CheckOptions::new().budget(BUDGET).seed(job.seed).time(time);
+        // Warnings are about the scenario, which the student does not write.
+        let options = options.no_warnings();
         let checked = build(true).check_using(&options);
         // Only the assertion knows whether an unfinished search is all that the result lacks.
         if checked.counterexample.is_some()
