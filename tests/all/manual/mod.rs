@@ -33,6 +33,7 @@ const SOURCES: &[&str] = &[
     "tests/thorough/testing/edits.rs",
     "tests/thorough/manual/conformance.rs",
     "tests/thorough/manual/modelling.rs",
+    "tests/thorough/manual/requests.rs",
     "tests/thorough/manual/specifications.rs",
     "tests/thorough/recovery/in_flight.rs",
     "tests/thorough/recovery/responses.rs",

@@ -3,4 +3,5 @@
 mod caspaxos;
 mod conformance;
 mod modelling;
+mod requests;
 mod specifications;
