@@ -43,6 +43,7 @@ mod turns;
 mod typed_input;
 mod units;
 mod views;
+mod warnings;
 
 use std::path::Path;
 use std::process::{Command, Output, Stdio};

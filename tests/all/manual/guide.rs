@@ -60,6 +60,15 @@ mod jobs {
     use super::relocated as splitbrain;
 
     include!("../../../docs/guide/code/jobs.rs");
+
+    #[test]
+    fn the_manual_shows_the_warning_of_a_pass_without_progress() {
+        let mut only_safe = scenario(false);
+        only_safe.invariants.retain(|invariant| invariant.name != "acked");
+        let check = || only_safe.check().assert_holds();
+        let Some((_, printed)) = test_support::child::in_child(&[], check) else { return };
+        assert!(printed.contains(&super::blocks("docs/warnings.md", "text")[0]), "{printed}");
+    }
 }
 
 mod election {
@@ -136,6 +145,22 @@ fn the_tests_that_save_a_counterexample_write_the_committed_files() {
         let saved = read_text(folder.path().join(file));
         assert_eq!(saved, read(&format!("{CODE}/{file}")), "{file}");
     }
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_tests_of_the_pages_end_without_warnings_and_allow_none() {
+    let files = ["election", "jobs", "lock", "refinement"];
+    for code in files.map(|file| read(&format!("{CODE}/{file}.rs"))) {
+        assert!(!code.contains(".allow(") && !code.contains("no_warnings"));
+    }
+    let output = std::process::Command::new(std::env::current_exe().expect("this program"))
+        .args(files.map(|file| format!("manual::guide::{file}::")))
+        .output_in_time()
+        .expect("this program runs");
+    let printed = String::from_utf8([output.stdout, output.stderr].concat()).expect("text");
+    assert!(output.status.success() && printed.contains("the_lock_must_be_durable"), "{printed}");
+    assert!(!printed.contains("warning:"), "{printed}");
 }
 
 #[test]

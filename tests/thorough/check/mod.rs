@@ -6,3 +6,4 @@ mod coverage;
 mod drafts;
 mod false_passes;
 mod segments;
+mod warnings;

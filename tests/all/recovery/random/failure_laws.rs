@@ -56,6 +56,11 @@ fn an_accepted_fix_passes_the_default_check() {
     check_cases(Law::HasOneJudge);
 }
 
+#[test]
+fn warnings_change_no_result_and_their_traces_reproduce() {
+    check_cases(Law::OnlyWarns);
+}
+
 #[derive(Clone, Copy)]
 enum Law {
     HasOneJudge,
@@ -63,6 +68,7 @@ enum Law {
     Reproduces,
     JudgesFixes,
     JudgesRuns,
+    OnlyWarns,
     SavesTheSame,
 }
 
@@ -113,6 +119,7 @@ impl<P: Saved> Case<P> {
             Law::Reproduces => self.assert_reproduces(),
             Law::JudgesFixes => self.assert_judges_fixes(),
             Law::JudgesRuns => self.assert_judges_runs(),
+            Law::OnlyWarns => self.assert_only_warns(),
             Law::SavesTheSame => self.assert_saves_the_same(),
         }
     }
@@ -234,6 +241,31 @@ impl<P: Saved> Case<P> {
             let failure = scenario.simulate_using(&counted.shrink_tries(0)).counterexample;
             assert!(failure.is_none() || has_other_plans, "budget {budget}: {}", checked.verdict);
         }
+        Some(())
+    }
+
+    fn assert_only_warns(&self) -> Option<()> {
+        let scenarios = self.correct.iter().chain([&self.buggy]);
+        scenarios.filter_map(|scenario| self.assert_only_warns_of(scenario)).last()
+    }
+
+    fn assert_only_warns_of(&self, scenario: &Scenario<P>) -> Option<()> {
+        // This hides the violations that need a crash or a second input.
+        let mut narrow = scenario.clone().may_crash([]);
+        narrow.prefix = None;
+        narrow.lanes.iter_mut().for_each(|script| script.inputs.truncate(1));
+        let options = CheckOptions::new().budget(0.01).seed(self.seed).threads(1);
+        let checked = narrow.check_using(&options);
+        let silent = narrow.check_using(&options.no_warnings());
+        assert_eq!((&checked.verdict, checked.covered), (&silent.verdict, silent.covered));
+        assert_eq!(checked.facts(), silent.facts());
+
+        let (folder, scenarios) = (tempfile::tempdir().unwrap(), [narrow]);
+        let traces = checked.warnings().iter().filter_map(|it| it.save(&folder).unwrap());
+        traces.last()?;
+        assert_reproduces(&folder, &scenarios);
+        let effort = Recheck::default().states(5_000).runs(5).accept_sample();
+        assert!(!passes(|| assert_fixed_with(&folder, &scenarios, effort)), "the bug passes");
         Some(())
     }
 

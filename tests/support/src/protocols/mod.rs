@@ -1,6 +1,7 @@
 //! Small protocols that several test programs use.
 
 pub mod beacon;
+pub mod counter;
 pub mod executed;
 pub mod puppet;
 pub mod table;
