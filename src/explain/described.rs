@@ -82,7 +82,10 @@ impl Wording<'_> {
 
     pub(crate) fn message(self, scenario: &AnyScenario, message: &Value) -> String {
         let label = self.label(&|| scenario.protocol.describe_message(message));
-        label.and_then(|label| label.text()).unwrap_or_else(|| simplified_debug(message))
+        label.and_then(|label| label.text()).unwrap_or_else(|| {
+            let shape = Shape::parse_simplified(&format!("{message:?}"));
+            if self == Wording::Debug { shape } else { without_described_bytes(shape) }.to_string()
+        })
     }
 
     /// Returns the text of an input, and its source unless that is a client.
@@ -158,6 +161,29 @@ impl Wording<'_> {
         let subject = step.subject.replacen(&simplified_debug(old), &new, 1);
         step.label = step.label.replacen(&format!(" {}", step.subject), &format!(" {subject}"), 1);
         step.subject = subject;
+    }
+}
+
+/// Removes the bytes from each `Packet("ack", [1, 2])`, whose string describes them. In a type of
+/// another name, they may be the value of a key.
+fn without_described_bytes(shape: Shape) -> Shape {
+    let is_byte = |item: &Shape| matches!(item, Shape::Atom(text) if text.parse::<u8>().is_ok());
+    match shape {
+        Shape::Tuple { name, mut items } => {
+            if let [Shape::Atom(label), Shape::List(bytes)] = items.as_slice()
+                && name == "Packet"
+                && label.starts_with('"')
+                && bytes.iter().all(is_byte)
+            {
+                items.pop();
+            }
+            Shape::Tuple { name, items: items.into_iter().map(without_described_bytes).collect() }
+        }
+        Shape::Struct { name, fields } => {
+            let fields = fields.into_iter().map(|(field, it)| (field, without_described_bytes(it)));
+            Shape::Struct { name, fields: fields.collect() }
+        }
+        Shape::Atom(_) | Shape::List(_) | Shape::Set(_) | Shape::Map(_) => shape,
     }
 }
 

@@ -3,5 +3,6 @@
 mod documents;
 mod known;
 mod machines;
+mod packets;
 mod random;
 mod unreplayable;
