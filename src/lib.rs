@@ -302,6 +302,8 @@ pub mod engine {
     };
     pub use crate::scenario::budget::BudgetUsage;
     #[doc(hidden)]
+    pub use crate::scenario::document::{DocumentHost, DocumentReplica, hosted_documents};
+    #[doc(hidden)]
     pub use crate::scenario::reason_format::{escape_controls, signed_reason};
     pub use crate::system::replay::{Replay, ReplayDivergence, replay, replay_all, walk};
     pub use crate::system::search_state::SearchState;

@@ -5,6 +5,7 @@ use crate::observer::{GRACE, Observer};
 use crate::protocol::cuts::Cuts;
 use crate::scenario::audit::KnownViolation;
 use crate::scenario::failure::{FailureFacts, LaterFaults};
+use crate::scenario::rebuilding::rebuilding;
 use crate::scenario::{DETERMINISTIC, Invariant, InvariantKind, NO_PANIC, Violation};
 use crate::simulate::plan::permanent_cuts;
 use crate::simulate::{Rerun, RunId};
@@ -100,8 +101,9 @@ fn repeat(
         }
     };
 
+    // Two replicas of a document may have differed by chance.
+    let mut scenario = rebuilding(facts.with_cuts(scenario));
     // Unlike an engine, a replay evaluates the goals that were already reached, and they may panic.
-    let mut scenario = facts.with_cuts(scenario);
     if invariant != NO_PANIC {
         scenario.to_mut().goals.clear();
     }

@@ -123,11 +123,18 @@ pub(crate) struct Shrinking {
 pub(crate) fn finish(
     found: Candidate,
     given: Given<'_>,
-    effort: Option<Effort>,
+    mut effort: Option<Effort>,
     observer: &mut dyn Observer,
 ) -> Result<Finished, Refusal> {
     let before = found.run.len();
-    let original = confirm(found, given, observer)?;
+    let mut original = confirm(found, given, observer)?;
+
+    // A search sees a view that differs only sometimes by chance, and so not always at first.
+    if original.facts.has_two_views() && matches!(original.minimality, Minimality::Shortest { .. })
+    {
+        original.minimality = Minimality::AsFound;
+        effort = effort.or(Some(Effort::default()));
+    }
 
     // A long run that shows the bug is better than a short one that shows something else.
     let shrunk = effort.and_then(|effort| shrink(&original, given, effort, observer));
@@ -156,7 +163,8 @@ fn shrink(
     observer: &mut dyn Observer,
 ) -> Option<(Candidate, Shrinking)> {
     let Candidate { facts, found_by, origin, extra_faults, .. } = original;
-    let scenario = &given.simulation.applied_to(&facts.with_cuts(given.scenario));
+    let scenario = facts.with_rebuilds(facts.with_cuts(given.scenario));
+    let scenario = &given.simulation.applied_to(&scenario);
     let invariant = facts.invariant();
     let candidate = |scenario: AnyScenario, run, violation, minimality| Candidate {
         facts: FailureFacts::of(&scenario, &violation),

@@ -4,7 +4,7 @@ use super::{Counterexample, FoundBy};
 use crate::protocol::panic_site::recording;
 use crate::protocol::{Act, ClientId, Protocol};
 use crate::scenario::reason_format::is_panic;
-use crate::scenario::unreplayable::REMEDY;
+use crate::scenario::unreplayable::remedy;
 use crate::scenario::{DETERMINISTIC, InvariantKind, Scenario};
 use crate::system::Replay;
 use crate::system::replay::replay_all;
@@ -54,7 +54,8 @@ impl<P: Protocol> Counterexample<P> {
                  `Sender::default`, and use `splitbrain_async::tokio::select!`",
             )
         } else {
-            (scenario.is_model() && scenario.protocol.as_transitions().is_none()).then_some(REMEDY)
+            (scenario.is_model() && scenario.protocol.as_transitions().is_none())
+                .then(|| remedy(scenario))
         }
     }
 

@@ -17,7 +17,7 @@ use crate::recovery::interned::InternedParts;
 use crate::recovery::{OriginVisitor, Recovery};
 use crate::scenario::facts::{Facts, Note, StopReason};
 use crate::scenario::verdict::{Evidence, Omission};
-use crate::scenario::{Bound, Scope, Violation};
+use crate::scenario::{Bound, DETERMINISTIC, Scope, Violation};
 use crate::system::convergence::convergence_marks;
 use crate::system::starts::{check_start_count, initial_step_count};
 use crate::system::untested::{
@@ -341,6 +341,21 @@ impl<S> Findings<S> {
 }
 
 impl Findings<AnyStep> {
+    /// Replaces a violation of `deterministic` whose cause is the view of a document.
+    fn reclassify_two_views(&mut self, scenario: &AnyScenario, path: &[AnyStep]) {
+        let is_impurity = |(found, _): &(Violation, _)| found.invariant == DETERMINISTIC;
+        let Some(index) = self.found.iter().position(is_impurity) else { return };
+        let trace = [path, &self.found[index].1].concat();
+        let Some((violation, steps)) = replay::find_two_views(scenario, &trace) else { return };
+
+        if self.is_new(&violation) {
+            self.found[index].0 = violation;
+            self.found[index].1.truncate(steps.saturating_sub(path.len()));
+        } else if !self.sets_aside(&violation) {
+            self.found.remove(index);
+        }
+    }
+
     /// Reorders each counterexample to switch between nodes as rarely as possible. The steps in
     /// `path` keep their order.
     fn reorder_traces(&mut self, scenario: &AnyScenario, path: &[AnyStep]) {
@@ -510,6 +525,9 @@ fn report<'a, S: Search<'a>>(
     if let SearchEnd::Stopped(reason, current) = ended {
         facts.stop = Some(reason.clone());
         completed = Some(findings.depth_of(*current));
+    }
+    if limits.only.as_deref() != Some(DETERMINISTIC) {
+        findings.reclassify_two_views(scenario, &path);
     }
     findings.reorder_traces(scenario, &path);
     facts.caveats.extend(stats.fingerprint.map(|bits| Note::Fingerprints { states, bits }));

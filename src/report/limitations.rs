@@ -5,7 +5,7 @@ use crate::explain::liveness::render_undecided;
 use crate::explore::{Exploration, Found};
 use crate::protocol::Protocol;
 use crate::scenario::facts::{Facts, Note};
-use crate::scenario::unreplayable::REMEDY;
+use crate::scenario::unreplayable::remedy;
 use crate::scenario::verdict::Verdict;
 use crate::scenario::{DETERMINISTIC, Faults, InputGuard, InvariantKind};
 use crate::simulate::plan::injectable::fault_notes;
@@ -97,7 +97,7 @@ pub(crate) fn simulated_facts(
     let has_no_steps = |it: &Failure| it.violation.invariant == DETERMINISTIC && !it.replays;
     let is_unconfirmed = simulated.failure.is_none() && simulated.unreplayable.is_some();
     if scenario.is_model() && (is_unconfirmed || simulated.failure.iter().any(has_no_steps)) {
-        notes.push(REMEDY.to_string());
+        notes.push(remedy(scenario).to_string());
     }
     notes.extend(audit_note(scenario, &simulated.verdict));
     notes.extend(stall_note(scenario, simulated));

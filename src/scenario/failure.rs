@@ -8,7 +8,8 @@ use std::borrow::Cow;
 use crate::protocol::cuts::Cuts;
 use crate::protocol::{NodeId, Protocol};
 use crate::scenario::cuts::CutRule;
-use crate::scenario::reason_format::{MarkedReason, Markers, ViolationKind};
+use crate::scenario::reason_format::{MarkedReason, Markers, TWO_VIEWS, ViolationKind};
+use crate::scenario::rebuilding::rebuilding;
 use crate::scenario::{Invariant, InvariantKind, RecoveryRules, Scenario, Violation};
 
 /// The faults that a failure needs after its last step, because a node is down there.
@@ -171,13 +172,26 @@ impl FailureFacts {
         scenario
     }
 
+    /// Returns whether equal changes have given a document two views.
+    pub(crate) fn has_two_views(&self) -> bool {
+        self.text.starts_with(TWO_VIEWS)
+    }
+
+    /// Returns the scenario in which views are rebuilt, if the failure needs that to repeat.
+    pub(crate) fn with_rebuilds<'s, P: Protocol>(
+        &self,
+        scenario: Cow<'s, Scenario<P>>,
+    ) -> Cow<'s, Scenario<P>> {
+        if self.has_two_views() { rebuilding(scenario) } else { scenario }
+    }
+
     /// Returns the scenario in which the failure replays. Like a step, its cuts, losses and restarts
     /// apply whatever the scenario allows.
     pub(crate) fn for_replay<'s, P: Protocol>(
         &self,
         scenario: &'s Scenario<P>,
     ) -> Cow<'s, Scenario<P>> {
-        let mut scenario = self.with_cuts(scenario);
+        let mut scenario = self.with_rebuilds(self.with_cuts(scenario));
         if self.lacks_later_faults(&scenario) {
             self.add_later_faults(scenario.to_mut());
         }

@@ -144,6 +144,18 @@ pub struct Invariant<P: Protocol> {
     pub(crate) responses: Option<RecoveryRules>,
     /// What it demands while a link stays cut, if that differs.
     pub(crate) when_cut: Option<WhenCut<P>>,
+    /// A costly check of each node, which only `rebuilding` adds to the scope.
+    pub(crate) rebuild: Option<Rebuild<P>>,
+}
+
+/// Rebuilds the view of a document many times, and fails if it differs.
+#[derive(Clone)]
+pub(crate) struct Rebuild<P: Protocol>(pub(crate) Arc<NodeFn<P, InvariantResult>>);
+
+impl<P: Protocol> Debug for Rebuild<P> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Rebuild")
+    }
 }
 
 /// The kind of an [`Invariant`], which corresponds to the constructor that created it.
@@ -218,6 +230,7 @@ impl<P: Protocol> Invariant<P> {
             ignores_responses: false,
             responses: None,
             when_cut: None,
+            rebuild: None,
         }
     }
 
@@ -507,9 +520,7 @@ impl<P: Protocol> Invariant<P> {
     pub(crate) fn lifted<O: Embeds<P>>(self, inner: fn(&World<O>) -> World<P>) -> Invariant<O> {
         let inner = if self.reads_messages() { inner } else { inner_nodes };
         let scope = match self.scope {
-            Scope::Node(check) => Scope::Node(Arc::new(move |outer: &O, me, node: &Node<O>| {
-                O::node_in(node).map_or(Ok(()), |node| check(outer.inner(), me, &node))
-            })),
+            Scope::Node(check) => Scope::Node(lift_node_check(check)),
             Scope::Nodes(check) => Scope::Nodes(lift_check(check)),
             Scope::Quiescent(check) => {
                 // The inner check sees only the work of the inner protocol.
@@ -536,6 +547,7 @@ impl<P: Protocol> Invariant<P> {
             ignores_responses,
             responses,
             when_cut,
+            rebuild,
             ..
         } = self;
         Invariant {
@@ -549,6 +561,7 @@ impl<P: Protocol> Invariant<P> {
             ignores_responses,
             responses,
             when_cut: when_cut.map(WhenCut::lifted),
+            rebuild: rebuild.map(|Rebuild(check)| Rebuild(lift_node_check(check))),
         }
     }
 
@@ -632,6 +645,14 @@ pub(crate) fn lift_check<O: Embeds<P>, P: Protocol>(
     check: Arc<NodesFn<P, InvariantResult>>,
 ) -> Arc<NodesFn<O, InvariantResult>> {
     Arc::new(move |outer: &O, nodes: &Nodes<O>| check(outer.inner(), &nodes_in(nodes)))
+}
+
+fn lift_node_check<O: Embeds<P>, P: Protocol>(
+    check: Arc<NodeFn<P, InvariantResult>>,
+) -> Arc<NodeFn<O, InvariantResult>> {
+    Arc::new(move |outer: &O, me, node: &Node<O>| {
+        O::node_in(node).map_or(Ok(()), |node| check(outer.inner(), me, &node))
+    })
 }
 
 /// Returns the inner cluster, which is a prefix of the outer one.

@@ -18,7 +18,8 @@
 //!   a reason encodes them.
 //! - `verdict`: the result of a check; `facts`: the notes that qualify it; `unreplayable`: a
 //!   failure that has no counterexample.
-//! - `replica`, `document`: ready-made checks for replicated logs and CRDTs.
+//! - `replica`, `document`: ready-made checks for replicated logs and CRDTs; `rebuilding`: finds a
+//!   view of a CRDT that differs only sometimes.
 //! - `states`: the builder methods for transition systems; `temporal`: their liveness properties;
 //!   `step_monitor`: the properties of their steps.
 //! - `audit`: goals that only a whole simulated run can decide.
@@ -50,6 +51,7 @@ mod goal;
 pub(crate) mod incremental;
 mod monitor;
 pub(crate) mod reason_format;
+pub(crate) mod rebuilding;
 pub(crate) mod recovery;
 pub(crate) mod refinement;
 pub(crate) mod replica;

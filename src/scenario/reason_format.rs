@@ -20,6 +20,7 @@ const LOST: &str = " lost";
 pub(crate) const FAIRNESS: &str = "the specification's";
 pub(crate) const DEADLOCK: &str = "no action is enabled in ";
 pub(crate) const NONDETERMINISM: &str = "the handler of `";
+pub(crate) const TWO_VIEWS: &str = "equal changes give two views: ";
 /// Marks the panic of a handler, an invariant or a goal.
 const PANIC: &str = " panicked: ";
 const NOT_LINEARIZABLE: &str = " cannot be placed: ";
@@ -314,6 +315,9 @@ pub(crate) fn matches_recorded(reason: &str, recorded: &str) -> bool {
     let recorded = without_markers(recorded);
     if reworded(reason) == reworded(recorded) || restates_dump(reason, recorded) {
         true
+    } else if reason.starts_with(TWO_VIEWS) {
+        // Each replay may find another two of many views.
+        recorded.starts_with(TWO_VIEWS)
     } else if split_signature(reason).is_some() {
         // Earlier releases had no signatures, and other wording.
         split_signature(recorded).is_none()

@@ -6,10 +6,18 @@ use std::fmt;
 use crate::protocol::{Protocol, Step};
 use crate::scenario::{Scenario, Violation};
 
-/// How to make the handlers of a model deterministic.
-pub(crate) const REMEDY: &str = "take random numbers and time from the outbox, and replace hash maps \
+const REMEDY: &str = "take random numbers and time from the outbox, and replace hash maps \
     with `BTreeMap`. For code that you cannot change, `splitbrain_process::sealed` makes all three repeat; \
-    its documentation lists what it cannot control, such as global variables";
+    its documentation lists what it cannot control, such as global variables. Give each node its own seed, \
+    because one seed for all hides the bugs in which nodes disagree";
+const DOCUMENT_REMEDY: &str = "check a document that uses random IDs, the clock or `HashMap` with \
+    `splitbrain_process::sealed::documents`; its module lists what it cannot control, such as global \
+    variables. Do not give all replicas the same seed, because that hides the bugs in which they diverge";
+
+/// Says how to make the handlers of a model deterministic.
+pub(crate) fn remedy<P: Protocol>(scenario: &Scenario<P>) -> &'static str {
+    if scenario.document_invariant().is_some() { DOCUMENT_REMEDY } else { REMEDY }
+}
 
 /// The most steps that are printed, and the most characters of each.
 const MAX_STEPS: usize = 60;

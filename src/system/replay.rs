@@ -1,11 +1,14 @@
 //! Replays traces on the reference semantics, and generates random walks.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use rand_chacha::ChaCha8Rng;
 
 use crate::protocol::{Act, NodeId, Outbox, Protocol, Step};
 use crate::scenario::bounds::Assumption;
+use crate::scenario::failure::FailureFacts;
+use crate::scenario::rebuilding::rebuilding;
 use crate::scenario::{Bound, DETERMINISTIC, Faults, Scenario, TimerBound, Violation};
 use crate::system::starts::{
     check_start_count, initial_step_count, system_start, system_start_count,
@@ -129,6 +132,21 @@ pub(crate) fn replay_with(
         Some((violation, _)) => Replay::Breaks { steps: steps.len(), violation },
         None => Replay::RanToEnd,
     }
+}
+
+/// If equal changes give a document two views within `steps`, returns that violation and the number
+/// of its steps. An engine sees such a bug as a nondeterministic handler.
+pub(crate) fn find_two_views(
+    scenario: &AnyScenario,
+    steps: &[AnyStep],
+) -> Option<(Violation, usize)> {
+    let invariant = scenario.document_invariant()?.name;
+    let Replay::Breaks { steps, violation } =
+        replay(&rebuilding(Cow::Borrowed(scenario)), steps, Some(invariant))
+    else {
+        return None;
+    };
+    FailureFacts::of(scenario, &violation).has_two_views().then_some((violation, steps))
 }
 
 /// Returns the result of the handler call that led to `state`.

@@ -10,6 +10,7 @@ use crate::counterexample::findings::finish_again;
 use crate::counterexample::{Counterexample, FoundBy};
 use crate::explain::renderer::{describe_refusal, describe_step};
 use crate::observer::Observer;
+use crate::protocol::Protocol;
 use crate::report::ProofAdvice;
 use crate::scenario::Violation;
 use crate::scenario::facts::StopReason;
@@ -66,7 +67,13 @@ pub(super) fn check_file(
     for job in check.within_limits(|| fix.jobs(file, &restored)).unwrap_or_default() {
         check.run(job);
     }
-    check.conclude()
+    let mut judgement = check.conclude();
+
+    // A request for causal delivery may be the only fix, and no file records it.
+    if fix.declared.document_invariant().is_some() {
+        judgement.notes.extend(fix.declared.protocol.assumes().map(|it| format!("assuming {it}")));
+    }
+    judgement
 }
 
 /// Replays a file. A failure of a simulation counts only if a simulation could still have it.

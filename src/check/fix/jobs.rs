@@ -1,5 +1,7 @@
 //! Derives from saved counterexamples what the check of their fix must cover.
 
+use std::borrow::Cow;
+
 use crate::catalog::Engine;
 use crate::check::CheckRequest;
 use crate::check::fix::{Engines, FixRequest, KeptFile};
@@ -99,9 +101,9 @@ impl FixRequest<'_> {
     /// Returns the jobs for a file whose replay in `restored` violates nothing.
     #[inline]
     pub(super) fn jobs(&self, file: &Counterexample, restored: &AnyScenario) -> Vec<Job> {
-        let mut declared = self.declared.clone();
-        let mut own = file.with_own_faults(restored.clone(), &declared);
+        let mut own = file.with_own_faults(restored.clone(), self.declared);
         let facts = file.facts(&own);
+        let mut declared = facts.with_rebuilds(Cow::Borrowed(self.declared)).into_owned();
         own = facts.for_replay(&own).into_owned();
         own = facts.with_missing_faults(&own).unwrap_or(own);
         for scenario in [&mut declared, &mut own] {

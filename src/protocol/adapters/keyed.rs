@@ -96,6 +96,11 @@ impl<T> Keyed<T> {
         }
     }
 
+    /// Returns the value, unless it was read from a file.
+    pub(crate) fn known(this: &Self) -> Option<&T> {
+        this.value.as_ref()
+    }
+
     /// Returns the key.
     pub fn key(&self) -> &str {
         self.shared_key()

@@ -15,7 +15,9 @@ use crate::simulate::campaign::corpus::Entry;
 use crate::simulate::campaign::runner::Runner;
 use crate::simulate::campaign::sampler::RunId;
 use crate::system::Replay;
-use crate::system::replay::{ReplayDivergence, replay, replay_all, without_monitors};
+use crate::system::replay::{
+    ReplayDivergence, find_two_views, replay, replay_all, without_monitors,
+};
 use crate::system::untyped::numbered_cluster::RecordLevel;
 use crate::system::untyped::{AnyScenario, AnyStep};
 use crate::util::changes::difference;
@@ -141,6 +143,14 @@ fn record_and_confirm(runner: &Runner<'_>, entry: &Entry, failed: &Violation) ->
             }
         }
     };
+    if violation.invariant == DETERMINISTIC
+        && runner.campaign.only.as_deref() != Some(DETERMINISTIC)
+        && let Some((divergence, steps)) = find_two_views(scenario, &trace)
+        && runner.find_known(&divergence).is_none()
+    {
+        trace.truncate(steps);
+        (violation, replays) = (divergence, true);
+    }
     if scenario.runs_programs() {
         // A signed reason quotes the program's output, which must repeat too.
         let is_same = match split_signature(&failed.reason) {

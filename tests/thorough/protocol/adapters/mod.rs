@@ -1,5 +1,6 @@
 //! Checks of other crates' types, through `splitbrain::adapters`.
 
+mod crdts;
 mod documents;
 mod known;
 mod machines;
