@@ -1,7 +1,7 @@
 //! Checks a crate without I/O that uses `thread_rng`, random UUIDs, `HashMap` or `Instant::now`.
 //!
 //! [`Sealed`] is a variant of [`Replayed`] in which all of those repeat exactly, and whose machine need
-//! not be `Send`.
+//! not be `Send`. [`documents`] checks a CRDT in this way.
 //!
 //! ```
 //! use std::time::{Duration, Instant};
@@ -82,6 +82,7 @@
 //!
 //! Unless the target [is supported](crate::IS_SUPPORTED), the check is inconclusive.
 
+mod document;
 mod hosted;
 mod pool;
 
@@ -95,6 +96,7 @@ use splitbrain::engine::{AdapterUse, Data, Incarnation};
 use splitbrain::{Outbox, Protocol, Span};
 
 use crate::random::Random;
+pub use document::{Documents, documents};
 use hosted::{Call, Hosted, Origin};
 
 /// The number of seeds from which a simulated run picks one for each machine.

@@ -5,6 +5,7 @@
 mod boundary;
 mod default_check;
 mod determinism;
+mod documents;
 mod environment;
 mod executables;
 mod failures;
