@@ -89,3 +89,27 @@ fn renet_disconnects_a_peer_that_has_read_every_message() {
     }
     assert_eq!(rounds, 110);
 }
+
+#[test]
+fn equal_dson_arrays_have_different_first_elements() {
+    use dson::crdts::mvreg::MvRegValue;
+    use dson::transaction::ArrayTransaction;
+    use dson::{CausalDotStore, Identifier, OrArray};
+
+    let differ = || {
+        let mut stores = [(); 2].map(|()| CausalDotStore::<OrArray>::default());
+        let deltas = [0, 1].map(|me: u8| {
+            let store = &mut stores[usize::from(me)];
+            let mut transaction = ArrayTransaction::new(store, Identifier::new(me, 0));
+            transaction.insert_register(0, MvRegValue::U64(me.into()));
+            transaction.commit().0
+        });
+        for (store, delta) in stores.iter_mut().rev().zip(deltas) {
+            store.join_or_replace_with(delta.store, &delta.context);
+        }
+        assert_eq!(stores[0], stores[1]);
+        stores[0].store.get(0) != stores[1].store.get(0)
+    };
+    // The order of a hash map decides, so they differ in about half of the attempts.
+    assert!((0..100).any(|_| differ()));
+}
