@@ -60,7 +60,7 @@ macro_rules! links {
                 "recipes" => "recipes.md",
                 "refinement" => "specifications.md#refinement",
                 "regression tests" => "verdicts.md#regression-tests",
-                "repeats" => "simulation.md#when-clients-repeat-their-inputs",
+                "repeats" => "simulation.md#where-inputs-come-from",
                 "warnings" => "warnings.md",
                 "simulation" => "simulation.md",
                 "transactions" => "histories.md#transactions",

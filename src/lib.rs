@@ -177,6 +177,8 @@ pub use system::explicit;
 #[doc(hidden)]
 pub use util::{exact, shell};
 
+// Lets users write a strategy for `RandomInputs` without a direct dependency on proptest.
+pub use proptest;
 // Lets `#[data(Saved)]` work without a direct dependency on serde.
 pub use serde;
 pub use splitbrain_invariants as invariants;
@@ -191,6 +193,7 @@ pub use protocol::cuts::{Connectivity, Cuts};
 pub use protocol::disk::Disk;
 pub use protocol::mailbox::Links;
 pub use protocol::node::Node;
+pub use protocol::random_inputs::RandomInputs;
 pub use protocol::raw::{Effects, RawNode};
 pub use protocol::step::{Act, Step};
 pub use protocol::time::{Span, Units};

@@ -6,7 +6,7 @@ use std::time::Duration;
 use splitbrain::engine::{RuntimeHooks, RuntimeProfile};
 use splitbrain::serde::de::DeserializeOwned;
 use splitbrain::serde::{Deserialize, Serialize};
-use splitbrain::{Invariant, Node, NodeId, Outbox, Protocol, Scenario, violated};
+use splitbrain::{Invariant, Node, NodeId, Outbox, Protocol, RandomInputs, Scenario, violated};
 
 use crate::caveats::{Caveat, Caveats};
 use crate::deviations::{self, Deviation};
@@ -412,6 +412,10 @@ impl<S: Service> Protocol for Async<S> {
 
     fn runtime(&self) -> &dyn RuntimeHooks<Self> {
         self
+    }
+
+    fn random_inputs(&self) -> Option<RandomInputs<S::Input>> {
+        self.service.random_inputs()
     }
 
     fn leaves_out(&self) -> Option<String> {

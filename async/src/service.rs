@@ -39,6 +39,12 @@ pub trait Service: Data {
         let _ = out;
         crashed.clone()
     }
+
+    /// Describes the inputs with a proptest strategy; see
+    /// [`Protocol::random_inputs`](splitbrain::Protocol::random_inputs).
+    fn random_inputs(&self) -> Option<splitbrain::RandomInputs<Self::Input>> {
+        None
+    }
 }
 
 /// An output of a service through its [`Net`].

@@ -111,6 +111,8 @@ impl Check {
         match runs {
             Runs::Requested { limit } => sampling.run_requested(observer, limit)?,
             Runs::First(quota) => sampling.sample_first(observer, quota)?,
+            Runs::OtherInputs(quota) if is_proved => sampling.sample(observer, quota),
+            Runs::OtherInputs(_) => {}
             Runs::Minimum { quota, after_proof } => {
                 let quota = if is_proved { after_proof } else { quota };
                 sampling.sample_minimum(observer, quota, is_proved);

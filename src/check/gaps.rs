@@ -59,13 +59,15 @@ impl CheckState {
     }
 
     /// Returns whether the simulation has reached what a search may have missed for lack of requests.
-    fn is_left_to_runs(&self, what: &str) -> bool {
+    pub(super) fn is_left_to_runs(&self, what: &str) -> bool {
         let goal = self.scenario.goals.iter().find(|goal| goal.name == what);
         let has_reached = |sampling: &Sampling| match goal {
             Some(goal) => sampling.has_reached(goal.name),
             None => sampling.is_exercised(),
         };
-        self.lacks_scripts() && self.request.runs.is_none() && self.sampling.iter().any(has_reached)
+        let lacks_requests = self.lacks_scripts() && self.request.runs.is_none();
+        (lacks_requests || self.scenario.has_random_inputs())
+            && self.sampling.iter().any(has_reached)
     }
 
     fn missed_goals(&self) -> impl Iterator<Item = &'static str> {

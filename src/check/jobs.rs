@@ -80,6 +80,8 @@ pub(super) enum Runs {
     Lap(Quota),
     /// Like a lap, plus the work that the searches have left unused.
     WithUnusedWork(Quota),
+    /// Like a lap, but even after a proof, which says nothing about other inputs of a strategy.
+    OtherInputs(Quota),
     /// Runs until the check has its minimum number.
     Minimum { quota: Quota, after_proof: Quota },
     /// The runs of [`CheckRequest::runs`]. With a `limit`, they count only if they end within it.
@@ -257,6 +259,9 @@ fn all_engines(scenario: &AnyScenario, request: &CheckRequest, budget: Budget) -
         Job::StopSearch,
         Job::ChooseBounds,
     ]);
+    if scenario.has_random_inputs() && request.campaign().is_none() {
+        jobs.push(Job::Simulate(Runs::OtherInputs(budget.quota(budget.work))));
+    }
     jobs.push(Job::EndRequiredWork);
 
     let samplers = if scenario.is_model() { ADDED_RUNS } else { ADDED_COSTLY_RUNS };

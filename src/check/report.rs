@@ -316,6 +316,13 @@ impl CheckState {
         if let Some(sampling) = &self.sampling {
             add_sampled_evidence(sampling, evidence, &mut searched.facts);
         }
+        if self.scenario.has_random_inputs() {
+            // A goal may need inputs that only the strategy has.
+            for what in evidence.unreached.extract_if(.., |what| self.is_left_to_runs(what)) {
+                let note = format!("only simulated runs, with other inputs, have reached: {what}");
+                searched.facts.notes.push(Note::Other(note));
+            }
+        }
 
         if explored.completed.is_none()
             && !explored.levels.is_empty()

@@ -403,7 +403,7 @@ impl Sampling {
     pub(super) fn sends_scripts_once(&self) -> bool {
         let scenario = self.scenario();
         !scenario.lanes.is_empty()
-            && !scenario.storm.generates_requests()
+            && !scenario.generates_requests()
             && !scenario.repeats()
             && !scenario.retries()
     }

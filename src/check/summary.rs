@@ -129,6 +129,9 @@ impl CheckState {
             lines.push(format!("{} in {their_runs} of these runs", quote(&partly)));
         }
         lines.push(format!("with {}", sampling.faults().describe()));
+        if self.scenario.has_random_inputs() {
+            lines.push("each run had its own random inputs, about which nothing is proved".into());
+        }
         if sampling.sends_scripts_once() {
             lines.push("clients sent each input once; CheckOptions::repeats changes that".into());
         }

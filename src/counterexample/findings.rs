@@ -63,7 +63,8 @@ fn finish_found(
     let has_discarded = |omission: &Omission| matches!(omission, Omission::UnsoundReduction(_));
     let is_reduced =
         explored.searched.facts.is_reduced() || explored.evidence.omitted.iter().any(has_discarded);
-    if explored.begun_at == 0 && !is_reduced {
+    // But inputs that it has taken from a strategy can be simplified.
+    if explored.begun_at == 0 && !is_reduced && searched.scripts_from_strategy().is_none() {
         if is_shortest(found, explored, searched, observer) {
             candidate.minimality = Minimality::Shortest { within: searched.in_words() };
         }

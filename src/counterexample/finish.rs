@@ -235,6 +235,7 @@ fn record(
     };
     let crashes = |id: &NodeId| steps.iter().any(|step| step.node == *id && step.act == Act::Crash);
     let markers = Markers {
+        inputs: run.as_ref().and_then(|run| scenario.inputs_digest(run.key().streams())),
         excluded_crashes: given.excluded_crashes.iter().filter(crashes).collect(),
         loses_in_flight: needs_implicit_loss(&facts, &steps, scenario, observer),
         later: later_faults(&facts, &steps, scenario, observer),

@@ -110,8 +110,7 @@ impl<P: Protocol> Counterexample<P> {
         let mut repeating = clients.filter(|(script, client)| sent(*client) > script.inputs.len());
         // The options of a check may have overridden the scenario.
         let may_repeat = scenario.repeats()
-            || matches!(self.found_by, FoundBy::Simulate { .. })
-                && !scenario.storm.generates_requests();
+            || matches!(self.found_by, FoundBy::Simulate { .. }) && !scenario.generates_requests();
         let (_, client) = repeating.next().filter(|_| may_repeat)?;
         let is_once = self.facts(scenario).simulation().repeats() == Some(false);
         let setting = match (scenario.repeats() && !is_once, scenario.retries()) {

@@ -8,12 +8,13 @@ use crate::explain::{
     CompactDiagram, Highlights, RenderedTrace, Timeline, abbreviate, render, render_run,
     run_to_itf, run_to_svg, to_itf, trace_to_svg, unrecovered_to_itf,
 };
-use crate::protocol::{Act, Links, Protocol};
+use crate::protocol::{Act, Links, NodeId, Protocol, Step};
 use crate::scenario::reason_format::{matches_recorded, without_markers};
 use crate::scenario::{DETERMINISTIC, Invariant, InvariantKind, Scenario, Violation};
+use crate::simulate::Rerun;
 use crate::system::Replay;
-use crate::system::replay::{replay, replay_all};
-use crate::system::untyped::untyped_steps;
+use crate::system::replay::{ReplayDivergence, replay, replay_all};
+use crate::system::untyped::{AnyScenario, untyped_steps};
 
 impl<P: Protocol> Counterexample<P> {
     /// Returns `scenario` with the file's configuration, cluster size and links.
@@ -34,9 +35,24 @@ impl<P: Protocol> Counterexample<P> {
     /// Replays the steps exactly until the invariant is violated, or repeats the run.
     pub fn replay(&self, scenario: &Scenario<P>) -> Replay<P> {
         match &self.run {
-            Some(run) => run.replay(&scenario.erased(), &self.invariant).typed(),
+            Some(run) => self.replay_run(run, &scenario.erased()).typed(),
             None => replay(&self.with_recorded_faults(scenario), &self.steps, self.target()),
         }
+    }
+
+    /// A stalled run has no steps, so its inputs are only the same while their strategy is.
+    fn replay_run(&self, run: &Rerun, scenario: &AnyScenario) -> Replay {
+        let replay = run.replay(scenario, &self.invariant);
+        let is_same = matches!(&replay, Replay::Breaks { steps, violation } if self.is_as_recorded(*steps, violation));
+        let recorded = self.markers().inputs;
+        if is_same || recorded.is_none() || recorded == scenario.inputs_digest(run.key().streams())
+        {
+            return replay;
+        }
+        let why = "the strategy of `random_inputs` has changed, and a stalled run needs the one that it \
+                   was saved with: find the stall again, or remove the file";
+        let (step, why) = (Step::new(NodeId(0), Act::Tick), why.to_string());
+        Replay::WentAnotherWay(Box::new(ReplayDivergence { at: 0, step, why, enabled: Vec::new() }))
     }
 
     /// Returns the invariant to check, or `None` to check all.

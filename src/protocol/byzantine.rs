@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::protocol::inner_node::InnerNode;
 use crate::protocol::node::dispatch;
+use crate::protocol::random_inputs::RandomInputs;
 use crate::protocol::runtime::Wrapper;
 use crate::protocol::{
     Answered, ClientId, Connections, Delay, Embeds, Label, Node, NodeId, Nodes, Occurrence, Outbox,
@@ -300,6 +301,10 @@ impl<P: Protocol> Protocol for WithByzantine<P> {
 
     fn leaves_out(&self) -> Option<String> {
         self.honest.leaves_out()
+    }
+
+    fn random_inputs(&self) -> Option<RandomInputs<P::Input>> {
+        self.honest.random_inputs()
     }
 
     fn awaited_answers(&self) -> Option<Answered<Self>> {

@@ -4,6 +4,7 @@
 //! - `ids`: the ids of nodes and clients.
 //! - `node`: a node's state and timers; the only module that calls handlers.
 //! - `panic_site`, `watchdog`: handlers that panic, never return or fill the memory.
+//! - `random_inputs`: a proptest strategy for the inputs.
 //! - `raw`: a node without an engine, for unit tests.
 //! - `choices`, `time`, `disk`: nondeterminism, virtual time and storage.
 //! - `mailbox`, `cluster`: the messages in flight and the global state.
@@ -35,6 +36,7 @@ mod outbox;
 pub(crate) mod pacing;
 pub(crate) mod panic_site;
 pub(crate) mod profile;
+pub(crate) mod random_inputs;
 pub(crate) mod raw;
 pub(crate) mod runtime;
 pub(crate) mod shared;
@@ -51,6 +53,7 @@ pub(crate) use connections::Connections;
 pub(crate) use label::Label;
 pub(crate) use mailbox::{Envelope, Links, Mailbox};
 pub(crate) use node::{Node, Occurrence, Panicked};
+pub(crate) use random_inputs::RandomInputs;
 pub(crate) use runtime::RuntimeHooks;
 pub(crate) use shared::Shared;
 pub(crate) use state_view::StateView;
@@ -278,6 +281,17 @@ pub trait Protocol: Data {
     /// have changed. [`StateView::pin`] adds a field to the rows of a trace.
     fn visualize(&self, state: &Self::State, view: &mut StateView) {
         let _ = (state, view);
+    }
+
+    /// Describes the inputs with a proptest strategy: `Some(RandomInputs::new(0..100_u8))`.
+    ///
+    /// Each simulated run then samples its own inputs, their number and their targets, and a failure's
+    /// inputs are shrunk. A search sends the scripts of [`Scenario::client`](crate::Scenario::client). If
+    /// there are none, it takes three inputs from the strategy, and its verdict lists them.
+    ///
+    /// The strategy must depend only on the protocol's configuration.
+    fn random_inputs(&self) -> Option<RandomInputs<Self::Input>> {
+        None
     }
 
     /// Makes simulated clients wait for each answer and never retry, as a protocol needs that would

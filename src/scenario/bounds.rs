@@ -4,7 +4,11 @@ use std::fmt;
 
 use crate::protocol::{Links, NodeId, Protocol, Span};
 use crate::scenario::{Bound, Clocks, Faults, Scenario, TimerBound, TimerRule};
+use crate::util::shape::{folded, simplified_debug};
 use crate::util::words::{pluralize, to_strings};
+
+/// The most characters of an input in a list.
+const INPUT_WIDTH: usize = 60;
 
 const CONNECTIONS: &str =
     "connections that have keep-alives and never overlap (plain TCP needs `with_tcp`)";
@@ -62,6 +66,12 @@ pub enum Assumption {
     /// A cluster with [TCP connections](Scenario::with_tcp). It replaces `Cluster`.
     #[non_exhaustive]
     Tcp { nodes: usize },
+    /// The inputs that a search has taken from the protocol's strategy. It replaces `Inputs`.
+    #[non_exhaustive]
+    SampledInputs { inputs: Vec<String> },
+    /// Each simulated run samples its inputs from the protocol's strategy.
+    #[non_exhaustive]
+    RandomInputs { clients: u8 },
 }
 
 impl Assumption {
@@ -106,6 +116,12 @@ impl fmt::Display for Assumption {
             Self::Inputs { clients, inputs } => {
                 let clients = pluralize(*clients, "client");
                 write!(f, "{clients} with {} in all", pluralize(*inputs, "input"))
+            }
+            Self::SampledInputs { inputs } => {
+                write!(f, "only these inputs of the strategy: {}", inputs.join(", "))
+            }
+            Self::RandomInputs { clients } => {
+                write!(f, "up to {} with random inputs", pluralize(*clients, "client"))
             }
             Self::Clients(max) => write!(f, "up to {}", pluralize(*max, "client")),
             Self::MaxLatency(max) => write!(f, "network latency ≤ {max}"),
@@ -192,7 +208,14 @@ impl<P: Protocol> Scenario<P> {
             } else {
                 Assumption::Cluster { nodes: self.nodes, links, simulated: false }
             });
-            all.push(Assumption::Inputs { clients: self.lanes.len(), inputs });
+            all.push(match self.scripts_from_strategy() {
+                Some(scripts) => {
+                    let inputs = scripts.iter().flat_map(|script| &script.inputs);
+                    let describe = |(_, input): &_| folded(&simplified_debug(input), INPUT_WIDTH);
+                    Assumption::SampledInputs { inputs: inputs.map(describe).collect() }
+                }
+                None => Assumption::Inputs { clients: self.lanes.len(), inputs },
+            });
         }
         all.extend(self.describe_byzantine().into_iter().map(Assumption::Byzantine));
         let lines =
@@ -244,6 +267,7 @@ impl<P: Protocol> Scenario<P> {
         });
         let clients = Assumption::Clients(self.storm.clients.into());
         all.extend(self.storm.generates_requests().then_some(clients));
+        all.extend(self.random_inputs().map(|it| Assumption::RandomInputs { clients: it.clients }));
         all.extend(self.protocol.runtime().max_latency().map(Assumption::MaxLatency));
         all
     }

@@ -1,7 +1,12 @@
 //! The rule for a simulated client's next input. A run, shrinking and the report of a stall all follow it.
 
 use crate::protocol::{ClientId, Protocol};
+use crate::scenario::sampled_inputs::SEARCH_STREAMS;
 use crate::scenario::{Scenario, To};
+use crate::util::lists::distinct;
+
+/// How many inputs of a strategy stand for all that a client may send.
+const EXAMPLES: u32 = 4;
 
 /// What a client does once a node has accepted its request. It never skips one.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -41,7 +46,7 @@ impl<P: Protocol> Scenario<P> {
         }
     }
 
-    /// Returns what a client may send as its request `number`.
+    /// Returns what a client may send as its request `number`. Of a strategy, these are only examples.
     pub(crate) fn client_inputs(
         &self,
         client: ClientId,
@@ -50,6 +55,10 @@ impl<P: Protocol> Scenario<P> {
     ) -> Vec<(To, P::Input)> {
         if self.storm.generates_requests() {
             return self.requests(client, number);
+        }
+        if let Some(inputs) = self.random_inputs() {
+            let sample = |attempt| inputs.sample(SEARCH_STREAMS, client, number, attempt);
+            return distinct((0..EXAMPLES).map(sample));
         }
         let position = self.script_position(client, number, repeats) as usize;
         let script = self.lanes.get(usize::from(client.0));

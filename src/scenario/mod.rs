@@ -12,6 +12,7 @@
 //! - `recovery`: the assumptions after faults stop; `responses`: the obligations to meet then.
 //! - `acceptance`: the property that a scripted input is accepted again then.
 //! - `simulation`: the fault and workload settings of a simulation; `clients`: what its clients send next.
+//! - `sampled_inputs`: which inputs of a strategy a run and a search get.
 //! - `byzantine`, `connections`: the wrappers of a protocol; `wrapped`: what they share.
 //! - `cuts`: the links that stay cut after faults stop.
 //! - `failure`: a violation, with the faults and settings that it depends on; `reason_format`: how
@@ -57,6 +58,7 @@ pub(crate) mod refinement;
 pub(crate) mod replica;
 pub(crate) mod responses;
 pub(crate) mod rules;
+pub(crate) mod sampled_inputs;
 pub(crate) mod simulation;
 pub(crate) mod states;
 mod step_monitor;

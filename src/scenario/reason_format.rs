@@ -25,6 +25,7 @@ pub(crate) const TWO_VIEWS: &str = "equal changes give two views: ";
 const PANIC: &str = " panicked: ";
 const NOT_LINEARIZABLE: &str = " cannot be placed: ";
 const SIGNATURE: &str = " [signature ";
+const INPUTS: (&str, &str) = (" [random inputs ", "]");
 const EXCLUDED_CRASHES: (&str, &str) = (" [with crashes of ", "]");
 /// It comes before the faults that follow it in time.
 const LOSS_IN_FLIGHT: [(bool, &str); 1] = [(true, " [with drops]")];
@@ -95,6 +96,8 @@ pub(crate) struct MarkedReason<'a> {
 /// What only the check that has found a failure knows, in the order of the markers.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Markers {
+    /// The digest of the inputs that a stalled run has sampled from a strategy.
+    pub(crate) inputs: Option<u64>,
     /// The nodes that a short check has crashed, although `may_crash` excludes them.
     pub(crate) excluded_crashes: NodeBits,
     /// Whether a violation of `converges` needs the loss of the messages in flight.
@@ -125,10 +128,16 @@ impl MarkedReason<'_> {
             let ids = ids.split(", ").map(|id| id.strip_prefix('n')?.parse().ok().map(NodeId));
             Some((rest, ids.collect::<Option<NodeBits>>()?))
         };
-        let (text, excluded_crashes) = crashes().unwrap_or((rest, NodeBits::default()));
+        let (rest, excluded_crashes) = crashes().unwrap_or((rest, NodeBits::default()));
+        let digest = || {
+            let (rest, digest) = rest.strip_suffix(INPUTS.1)?.rsplit_once(INPUTS.0)?;
+            Some((rest, Some(u64::from_str_radix(digest, 16).ok()?)))
+        };
+        let (text, inputs) = digest().unwrap_or((rest, None));
         MarkedReason {
             text,
             markers: Markers {
+                inputs,
                 excluded_crashes,
                 loses_in_flight,
                 later,
@@ -154,9 +163,18 @@ impl fmt::Display for MarkedReason<'_> {
         fn marker<T: PartialEq>(value: T, markers: &[(T, &'static str)]) -> &'static str {
             markers.iter().find(|(marked, _)| *marked == value).map_or("", |(_, marker)| marker)
         }
-        let Markers { excluded_crashes, loses_in_flight, later, effort_to_find, simulation } =
-            self.markers;
+        let Markers {
+            inputs,
+            excluded_crashes,
+            loses_in_flight,
+            later,
+            effort_to_find,
+            simulation,
+        } = self.markers;
         f.write_str(self.text)?;
+        if let Some(digest) = inputs {
+            write!(f, "{}{digest:016x}{}", INPUTS.0, INPUTS.1)?;
+        }
         let ids = Vec::from_iter(excluded_crashes.iter().map(|id| id.to_string()));
         if !ids.is_empty() {
             write!(f, "{}{}{}", EXCLUDED_CRASHES.0, ids.join(", "), EXCLUDED_CRASHES.1)?;

@@ -415,7 +415,7 @@ impl<P: Protocol> Scenario<P> {
     /// Whether simulated clients repeat their scripts.
     pub(crate) fn repeats(&self) -> bool {
         let config = &self.storm;
-        !config.generates_requests()
+        !self.generates_requests()
             && !self.waits_without_retries()
             && config.repeats.unwrap_or(!self.asked_once && !self.has_explicit_kinds())
     }

@@ -14,7 +14,7 @@ impl<P: Protocol> Scenario<P> {
             });
 
         let last = NodeId::at(self.nodes - 1);
-        if let Some(node) = bad_target {
+        if let Some(node) = bad_target.or(self.missing_target()) {
             return Err(format!("an input is bound to {node}, but the cluster ends at {last}"));
         }
         if let Some(node) = self.clocks.of.iter().find(|node| out_of_range(node)) {

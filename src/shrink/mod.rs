@@ -10,6 +10,7 @@
 //! - Replace short windows of steps with shorter ones.
 //! - Search exhaustively for a shorter trace, within the budget that the trace itself spent.
 //! - Search again, with the first requests of every client.
+//! - Simplify the values of random inputs, as their strategy does.
 //!
 //! The remaining steps are then reordered to be easy to read. Every candidate must violate the same
 //! invariant for the same kind of reason, so shrinking does not drift to another bug. All stages
@@ -43,6 +44,7 @@ mod system;
 mod targets;
 mod ticks;
 mod trace;
+mod values;
 mod windows;
 
 #[doc(hidden, no_inline)]

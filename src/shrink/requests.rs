@@ -25,6 +25,8 @@ pub(super) struct Requests {
     pub(super) repeats: bool,
     /// How often clients that [wait](ClientRule::Waits) have given up in the original trace.
     give_ups: usize,
+    /// Whether they come from a strategy.
+    pub(super) are_random: bool,
 }
 
 /// Which request stands in for one that comes after a gap. Those before it are added.
@@ -41,18 +43,27 @@ pub(super) enum Substitute {
 impl Requests {
     /// Returns the requests of a trace, unless it skips any.
     pub(super) fn of(scenario: &AnyScenario, trace: &[AnyStep], repeats: bool) -> Option<Requests> {
-        let requests = Requests { repeats, give_ups: give_ups(scenario, trace).len() };
+        let requests = Requests {
+            repeats,
+            give_ups: give_ups(scenario, trace).len(),
+            are_random: scenario.has_random_inputs(),
+        };
         requests.are_in_order(scenario, trace).then_some(requests)
     }
 
-    /// Returns what a client may send as its request `number`.
-    pub(super) fn get(
+    /// Returns what a client may send as its request `number`. Of a strategy, that is only the counterpart
+    /// of the input that it would stand in for.
+    fn get(
         self,
         scenario: &AnyScenario,
         client: ClientId,
         number: u32,
+        replaced: &Value,
     ) -> Vec<(To, Value)> {
-        scenario.client_inputs(client, number, self.repeats)
+        match self.are_random {
+            true => Vec::from_iter(scenario.renumbered(client, replaced, number)),
+            false => scenario.client_inputs(client, number, self.repeats),
+        }
     }
 
     /// Returns whether each input of a trace is its client's next request or a retry, and clients
@@ -88,7 +99,7 @@ impl Requests {
             }
             let next = next.entry(client).or_default();
             let requests =
-                (*next..*next + MAX_GAP).map(|number| self.get(scenario, client, number));
+                (*next..*next + MAX_GAP).map(|number| self.get(scenario, client, number, input));
             let request = requests.map_while(|all| most_similar(all, input)).find(|request| {
                 *next += 1;
                 steps.push(send(request));
@@ -161,7 +172,7 @@ impl<'a> Clients<'a> {
     /// Returns the number of the client's next request after `step`, unless that leaves a gap.
     fn next_after(&self, step: &AnyStep, client: ClientId, input: &Value) -> Option<u32> {
         let is_request = |number| {
-            let requests = self.requests.get(self.scenario, client, number);
+            let requests = self.requests.get(self.scenario, client, number, input);
             requests.iter().any(|(to, request)| request == input && to.admits(step.node))
         };
         let (next, last) = self.sent.get(&client).map_or((0, None), |it| (it.0, it.1.as_ref()));
@@ -190,12 +201,12 @@ impl<'a> Clients<'a> {
         let request = match retried {
             Some((_, request)) => request,
             None if self.next_after(&step, client, input).is_some() => return Some(step),
-            None if self.requests.repeats && !self.scenario.storm.generates_requests() => {
+            None if self.requests.repeats && !self.scenario.generates_requests() => {
                 return None;
             }
             None => {
                 let next = self.sent.get(&client).map_or(0, |(next, _)| *next);
-                most_similar(self.requests.get(self.scenario, client, next), input)?
+                most_similar(self.requests.get(self.scenario, client, next, input), input)?
             }
         };
         let substitute = with_request(&step, client, &request);

@@ -36,13 +36,10 @@ pub(super) fn without_samples(shrinker: &mut TraceShrinker<'_>) {
 /// stage adds a request, or gives one to another client.
 pub(super) fn with_first_requests(shrinker: &mut TraceShrinker<'_>) {
     let (scenario, steps) = (&shrinker.scenario, shrinker.failing.steps());
-    let Some(requests) = shrinker.allowed.requests else { return };
+    let Some(requests) = shrinker.allowed.requests.filter(|it| !it.are_random) else { return };
     let mut bounded = within_budget_of(scenario, &shrinker.failing);
     let each = bounded.lanes.iter().map(|script| script.inputs.len() as u32).max().unwrap_or(1);
-    let clients = match scenario.storm.generates_requests() {
-        true => scenario.storm.clients,
-        false => scenario.lanes.len() as u8,
-    };
+    let clients = scenario.simulated_clients();
     if clients == 0
         || !(2..=MAX_LEN_FOR_REQUESTS).contains(&steps)
         || is_recovery(scenario, &shrinker.violation.invariant)
@@ -51,7 +48,9 @@ pub(super) fn with_first_requests(shrinker: &mut TraceShrinker<'_>) {
     }
 
     let script = |client| {
-        let request = |number| requests.get(scenario, ClientId(client), number).into_iter().next();
+        let request = |number| {
+            scenario.client_inputs(ClientId(client), number, requests.repeats).into_iter().next()
+        };
         ClientScript { inputs: (0..each).map_while(request).collect() }
     };
     bounded.lanes = (0..clients).map(script).collect();

@@ -100,6 +100,7 @@ impl Shrinkable for Vec<AnyStep> {
     fn take(shrinker: &mut Shrinker<'_, Self>, _: &AnyScenario, run: Failure) -> bool {
         let fails = run.replays && shrinker.kind.includes(&shrinker.scenario, &run.violation);
         if fails {
+            shrinker.scenario.learn_recipes(&run.trace, (run.seed, run.run));
             shrinker.accept(run.trace, run.violation);
         }
         fails
@@ -148,7 +149,8 @@ const MANY_REQUESTS: u64 = 100;
 pub(super) fn slow_down_clients(shrinker: &mut TraceShrinker<'_>, origin: &Origin) {
     let requests = shrinker.failing.iter().filter(|step| matches!(step.act, AnyAct::Input { .. }));
     let mut factor = requests.count() as u64;
-    if factor <= MANY_REQUESTS {
+    // Another run would have random inputs whose recipes are not known.
+    if factor <= MANY_REQUESTS || shrinker.scenario.has_random_inputs() {
         return;
     }
     let mut scenario = shrinker.scenario.clone();

@@ -31,6 +31,13 @@ impl Targets {
                 missing.push((*client, input));
             }
         }
+        if let Some(inputs) = scenario.random_inputs() {
+            for (client, input) in &missing {
+                let recipe = scenario.protocol.recipes().get(*client, input);
+                let to = recipe.map(|recipe| inputs.target(recipe.seed));
+                known.insert((*client, (*input).clone()), Vec::from_iter(to));
+            }
+        }
         let Some(request) = scenario.storm.request else { return Targets(known) };
         for inputs in distinct(missing).chunk_by(|one, other| one.0 == other.0) {
             let client = inputs[0].0;

@@ -3,14 +3,15 @@
 use crate::explore::order::minimize_switches;
 use crate::observer::{GRACE, Observer};
 use crate::scenario::audit::KnownViolation;
-use crate::scenario::{NO_PANIC, Violation};
+use crate::scenario::sampled_inputs::SEARCH_STREAMS;
+use crate::scenario::{DETERMINISTIC, NO_PANIC, Violation};
 use crate::shrink::allowed::Allowed;
 use crate::shrink::faults::ExtraFaults;
 use crate::shrink::lenient::{self, Replayer, RewriteStrategy};
 use crate::shrink::requests::{Requests, Substitute};
 use crate::shrink::{
     EarlyStop, Effort, Minimality, Origin, SHORT_TRACE, Shrinker, Shrunk, TraceShrinker, costly,
-    edits, search, steps, system, ticks, windows,
+    edits, search, steps, system, ticks, values, windows,
 };
 use crate::system::replay::replay;
 use crate::system::starts::initial_step_count;
@@ -69,7 +70,12 @@ pub(crate) fn shrink_trace(
     if origin.is_some() && !scenario.runs_programs() && effort.states == Effort::default().states {
         shrinker.effort.states = STATES_FOR_RUNS;
     }
-    let mut in_order = None;
+    let streams = match source {
+        Source::Run(origin) => Some((origin.seed, origin.run)),
+        Source::Search => scenario.scripts_from_strategy().map(|_| SEARCH_STREAMS),
+        Source::Other => None,
+    };
+    let (mut in_order, mut has_recipes) = (None, false);
     let mut minimality = shrinker.until_interrupted(|shrinker| {
         // Removing steps would break the loop of a lasso, and exploration finds a short one.
         if LivenessViolation::find(scenario, trace, Some(invariant)).is_some() {
@@ -77,6 +83,10 @@ pub(crate) fn shrink_trace(
             return shrinker.stop(EarlyStop::Unsupported);
         }
         shrinker.keep_only_target();
+        if let Some(streams) = streams.filter(|_| scenario.has_random_inputs()) {
+            scenario.learn_recipes(&shrinker.failing, streams);
+            has_recipes = invariant != DETERMINISTIC && !scenario.runs_programs();
+        }
         shrinker.allowed =
             Allowed::of(&shrinker.scenario, &trace[..steps], &shrinker.violation, source);
         let own = ExtraFaults::default().with_steps(scenario, trace);
@@ -113,6 +123,9 @@ pub(crate) fn shrink_trace(
     if let Some(in_order) = in_order {
         minimality = shrinker.close_gaps(minimality, in_order);
         minimality = shrinker.try_other_requests(minimality);
+    }
+    if has_recipes && !shrinker.stopped {
+        minimality = shrinker.simplify_values(minimality);
     }
 
     // A simulated run may give another reason than a replay, which is the one that a file must record.
@@ -203,6 +216,23 @@ impl TraceShrinker<'_> {
         })
     }
 
+    /// Simplifies the random inputs. The trace of a search then leaves its scripts, but no other bound.
+    fn simplify_values(&mut self, minimality: Minimality) -> Minimality {
+        if self.allowed.searched {
+            self.allowed.searched = false;
+            self.allowed.requests = Requests::of(&self.scenario, &self.failing, false);
+        }
+        self.until_interrupted(|shrinker| {
+            let has_changed = values::simplify(shrinker);
+            shrinker.stage("values");
+            match minimality {
+                Minimality::Shortest { .. } if has_changed => Minimality::LocallyMinimal,
+                Minimality::AsFound => shrinker.stop(EarlyStop::OutOfBudget),
+                other => other,
+            }
+        })
+    }
+
     /// Runs the stages that work on steps. The exhaustive ones are cheap only for a short trace, so
     /// a longer one is edited first.
     fn shorten(&mut self) -> Minimality {
@@ -271,6 +301,16 @@ impl TraceShrinker<'_> {
     /// Replays a candidate leniently and keeps it if it still fails and is shorter. Returns whether
     /// it was kept.
     pub(super) fn attempt(&mut self, scenario: &AnyScenario, steps: &[AnyStep]) -> bool {
+        self.attempt_below(scenario, steps, self.failing.len())
+    }
+
+    /// Like [`attempt`](Self::attempt), but the result must have fewer steps than `limit`.
+    pub(super) fn attempt_below(
+        &mut self,
+        scenario: &AnyScenario,
+        steps: &[AnyStep],
+        limit: usize,
+    ) -> bool {
         let mut was_ambiguous = true;
         for &strategy in self.strategies() {
             self.tries += 1;
@@ -296,7 +336,7 @@ impl TraceShrinker<'_> {
             }
             was_ambiguous = replayer.was_ambiguous;
             if let Some((trace, violation)) = failed
-                && trace.len() < self.failing.len()
+                && trace.len() < limit
                 && self.allowed.includes(scenario, &trace, &violation)
                 && self.is_realistic(scenario, &trace, &violation)
             {

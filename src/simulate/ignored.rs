@@ -25,7 +25,7 @@ impl IgnoredBound {
         let scripts = |it: &AnyScenario| format!("{:?}", it.lanes);
         let runs = |it: &AnyScenario| {
             let faults = (it.simulated_faults(), it.permanent_crashes());
-            let scripts = (!it.storm.generates_requests()).then(|| scripts(it));
+            let scripts = (!it.generates_requests()).then(|| scripts(it));
             let clocks = (it.clocks.of.clone(), it.clocks.apart, it.clocks.tick);
             let config = &it.storm;
             let phases = (config.stormy, config.healed, config.steps, config.keeps);

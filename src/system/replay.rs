@@ -266,7 +266,10 @@ pub(crate) fn exceeded_bounds(scenario: &AnyScenario, trace: &[AnyStep]) -> Vec<
     }
     bounds.extend(scenario.depth.filter(|max| rest.len() > *max as usize).map(|_| Bound::Depth));
     let mut exceeded = scenario.exploration_bounds();
-    exceeded.retain(|bound| matches!(bound, Assumption::Inputs { .. }) && !follows_scripts);
+    exceeded.retain(|bound| {
+        matches!(bound, Assumption::Inputs { .. } | Assumption::SampledInputs { .. })
+            && !follows_scripts
+    });
     exceeded.extend(bounds.into_iter().map(|bound| scenario.assumption(bound)));
     exceeded
 }

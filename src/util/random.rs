@@ -32,6 +32,17 @@ pub(crate) fn stream(seed: u64, run: u64, purpose: Purpose) -> ChaCha8Rng {
     stream
 }
 
+/// Combines two numbers into one that looks random, with the finalizer of SplitMix64.
+pub(crate) fn mix(state: u64, value: u64) -> u64 {
+    let scramble = |mut bits: u64| {
+        bits = bits.wrapping_add(0x9e37_79b9_7f4a_7c15);
+        bits = (bits ^ (bits >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+        bits = (bits ^ (bits >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
+        bits ^ (bits >> 31)
+    };
+    scramble(scramble(state) ^ value)
+}
+
 /// A buffered stream that can skip values cheaply. It yields the same values as the stream itself.
 pub(crate) struct BufferedRng {
     stream: ChaCha8Rng,

@@ -12,6 +12,7 @@ mod locks;
 mod merging;
 mod missing_schedules;
 mod order;
+mod random_inputs;
 mod real;
 mod recheck;
 mod refinement;

@@ -90,7 +90,8 @@ fn abbreviate(bounds: &[Assumption]) -> Vec<Bound> {
             }
             // The faults name these nodes.
             Assumption::MayCrash(_) => {}
-            Assumption::Clients(_) => add("clients", long),
+            Assumption::SampledInputs { .. } => add("inputs", long),
+            Assumption::Clients(_) | Assumption::RandomInputs { .. } => add("clients", long),
             _ => add(&long, long.clone()),
         }
     }

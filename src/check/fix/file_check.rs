@@ -281,7 +281,8 @@ impl FileCheck<'_> {
         let FixRequest { declared, engines, .. } = *self.fix;
         let is_final = !self.result.evidence.unreached.is_empty()
             && engines != Engines::Simulation
-            && !declared.lacks_scripts();
+            && !declared.lacks_scripts()
+            && !declared.has_random_inputs();
         if scope == Scope::Declared && !is_final {
             let (missed, is_sample) =
                 (self.progress.missed.take(), self.progress.unproved.is_some());

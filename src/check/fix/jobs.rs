@@ -236,6 +236,8 @@ impl FixRequest<'_> {
         let seed = match (&file.found_by, &file.run) {
             (FoundBy::Simulate { seed, .. }, _) => *seed,
             (_, Some(stall)) => stall.seed,
+            // The fix may handle only the inputs of the file and of the search.
+            (_, None) if declared.has_random_inputs() && declared.prefix.is_none() => 1,
             (_, None) => return Vec::new(),
         };
         let request = CheckRequest {

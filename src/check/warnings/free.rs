@@ -22,9 +22,9 @@ const SETS_TIMER: Share = Share { after_proof: 0.02, after_sample: 0.02 };
 
 pub(super) fn warn(runner: &mut Runner<'_>) {
     let scenario = &runner.pass.scenario;
-    let has_requests =
-        !scenario.scripted_inputs().is_empty() || scenario.storm.generates_requests();
-    if has_requests && !checks_progress(scenario) {
+    let has_requests = !scenario.scripted_inputs().is_empty() || scenario.generates_requests();
+    // The edit of a document has no answer.
+    if has_requests && !checks_progress(scenario) && scenario.document_invariant().is_none() {
         runner.warn(no_progress(scenario));
     }
     unset_timers(runner);

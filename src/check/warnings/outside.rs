@@ -60,7 +60,7 @@ fn repeat_inputs(runner: &mut Runner<'_>) {
     if is_once
         || scenario.asked_once
         || scenario.waits_without_retries()
-        || scenario.storm.generates_requests()
+        || scenario.generates_requests()
         || scenario.scripted_inputs().is_empty()
     {
         return;
@@ -196,7 +196,10 @@ fn look_for_stuck_inputs(runner: &mut Runner<'_>) {
     let stays_down = scenario.faults.crashes > 0 && scenario.faults.restarts == 0;
     // `recovers` does not support clocks, and would go on past a known violation.
     let is_supported = scenario.clocks.of.is_empty() && scenario.protocol.set_aside().is_empty();
-    if stays_down || !is_supported || scenario.scripted_inputs().is_empty() {
+    // A strategy may give inputs that are rarely valid.
+    let has_script =
+        !scenario.scripted_inputs().is_empty() && scenario.scripts_from_strategy().is_none();
+    if stays_down || !is_supported || !has_script {
         return;
     }
 

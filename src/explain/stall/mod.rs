@@ -163,7 +163,7 @@ pub(crate) fn describe_plan(scenario: &AnyScenario, plan: &Plan) -> String {
     let workload = &mut plan.workload;
     if scenario.profile().has_timeline() && !scenario.profile().has_workload {
         workload.clients = 0;
-    } else if !scenario.storm.generates_requests() {
+    } else if !scenario.generates_requests() {
         workload.clients = scenario.lanes.len() as u8;
     }
     if !scenario.retries() {

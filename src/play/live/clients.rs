@@ -41,9 +41,7 @@ pub(super) struct Request {
 
 impl Clients {
     pub(super) fn new(scenario: &AnyScenario) -> Clients {
-        let config = &scenario.storm;
-        let count =
-            if config.generates_requests() { config.clients.into() } else { scenario.lanes.len() };
+        let count = scenario.simulated_clients().into();
         Clients { simulated: vec![Client::default(); count], follow_scripts: true }
     }
 
@@ -70,6 +68,10 @@ impl Clients {
         let waits = scenario.client_rule() != ClientRule::Continues;
         let first = client.number + u32::from(client.open.is_some());
         let found = (first..=first + if waits { MAX_GIVEN_UP } else { 0 }).find_map(|number| {
+            if let Some(inputs) = scenario.random_inputs() {
+                let to = if inputs.targets.is_empty() { To::Any } else { To::Node(step.node) };
+                return Some((number, (to, input.clone())));
+            }
             let requests = scenario.client_inputs(*id, number, scenario.repeats());
             Some((number, requests.into_iter().find(|(_, it)| it == input)?))
         });

@@ -79,7 +79,7 @@ fn changes(scenario: &AnyScenario, plan: &Plan, run: &WatchedRun) -> Vec<Change>
         Some(RunEnd::Finished) => plan.stormy,
         _ => run.times.last().copied().unwrap_or(Span::ZERO),
     };
-    let is_generated = scenario.storm.generates_requests();
+    let is_generated = scenario.generates_requests();
     let has_clients =
         if is_generated { plan.workload.clients > 0 } else { !scenario.lanes.is_empty() };
 

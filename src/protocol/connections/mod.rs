@@ -35,6 +35,7 @@ use crate::protocol::connections::end::Body;
 use crate::protocol::connections::host::Host;
 use crate::protocol::connections::sockets::Sockets;
 use crate::protocol::inner_node::InnerNode;
+use crate::protocol::random_inputs::RandomInputs;
 use crate::protocol::{
     Answered, ByzantineNodes, ClientId, Data, Embeds, Label, Node, NodeId, Occurrence, Outbox,
     Protocol, Rules, RuntimeHooks, Shared, StateView, Steps, Summary, Terms,
@@ -269,6 +270,10 @@ impl<P: Protocol> Protocol for WithConnections<P> {
 
     fn leaves_out(&self) -> Option<String> {
         self.inner.leaves_out()
+    }
+
+    fn random_inputs(&self) -> Option<RandomInputs<P::Input>> {
+        self.inner.random_inputs()
     }
 
     fn awaited_answers(&self) -> Option<Answered<Self>> {

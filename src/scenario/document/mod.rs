@@ -10,7 +10,7 @@ use splitbrain_invariants::{InvariantResult, violated};
 
 use crate::protocol::adapters::incarnation::Incarnation;
 use crate::protocol::adapters::{Keyed, Machine, Replayed};
-use crate::protocol::{Data, Label, NodeId, Nodes, Nothing, Outbox, Protocol};
+use crate::protocol::{Data, Label, NodeId, Nodes, Nothing, Outbox, Protocol, RandomInputs};
 use crate::scenario::invariant::{Goal, Rebuild};
 use crate::scenario::reason_format::TWO_VIEWS;
 use crate::scenario::rules::To;
@@ -81,6 +81,11 @@ pub trait Document: Sized + Send + 'static {
     fn receive(&mut self, change: &Self::Change);
     /// Returns the current value.
     fn view(&self) -> Self::View;
+    /// Describes the edits with a proptest strategy, as [`Protocol::random_inputs`] does. Each
+    /// simulated run then has its own edits, at random replicas. A search keeps those of [`documents`].
+    fn random_edits() -> Option<RandomInputs<Self::Edit>> {
+        None
+    }
     /// Handles a restart of node `me`. By default the document is unchanged. Save and load it here
     /// to check that this loses nothing.
     #[allow(unused_variables)]
@@ -91,7 +96,7 @@ pub trait Document: Sized + Send + 'static {
 pub type Documents<D> = PhantomData<fn() -> D>;
 
 /// Creates a scenario with one replica for each list of edits, which a client applies there in
-/// order.
+/// order. With [`Document::random_edits`], the lists may be empty.
 ///
 /// It checks strong convergence: replicas that have received the same edits have the same view
 /// (Shapiro et al., *Conflict-free Replicated Data Types*, 2011).
@@ -243,6 +248,10 @@ impl<H: DocumentHost> Protocol for Documents<H> {
     ) {
         let digest = message.digest;
         H::step(replica, DocumentEvent::Receive((message, digest)), out);
+    }
+
+    fn random_inputs(&self) -> Option<RandomInputs<Self::Input>> {
+        H::Document::random_edits()
     }
 
     fn defers(&self, _: NodeId, replica: &H::State, _: NodeId, message: &Self::Message) -> bool {

@@ -38,7 +38,7 @@ impl Workload {
              think, gives_up and repeats";
             return Some(why.to_string());
         }
-        if config.generates_requests() && self.repeats {
+        if scenario.generates_requests() && self.repeats {
             let why = "the scenario's clients generate their requests, and have no script to \
              repeat; leave out repeats";
             return Some(why.to_string());

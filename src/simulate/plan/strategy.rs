@@ -102,11 +102,7 @@ impl PlanStrategy {
             kinds: scenario.simulated_faults(),
             min_available: config.keeps,
             permanent_crashes: scenario.permanent_crashes(),
-            clients: if config.generates_requests() {
-                config.clients
-            } else {
-                scenario.lanes.len() as u8
-            },
+            clients: scenario.simulated_clients(),
             workloads: scenario.workload_space(),
             may_give_up: !scenario.waits_without_retries(),
             repeats: scenario.repeats(),

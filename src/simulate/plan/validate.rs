@@ -254,7 +254,7 @@ impl Fault {
 
 /// Returns the scenario's maximum number of clients, if it has one.
 pub(in crate::simulate) fn max_clients<P: Protocol>(scenario: &Scenario<P>) -> Option<u8> {
-    scenario.storm.generates_requests().then_some(scenario.storm.clients)
+    scenario.generates_requests().then(|| scenario.simulated_clients())
 }
 
 /// Returns the kinds of fault that a plan may have: those that the scenario names or samples.

@@ -5,6 +5,7 @@ use crate::scenario::clients::ClientRule;
 use crate::simulate::plan::idle::SHORTEST_GAP;
 use crate::simulate::run::Run;
 use crate::simulate::run::event_queue::SimEvent;
+use crate::simulate::run::random_clients::RandomClients;
 use crate::simulate::run::sessions::Sessions;
 use crate::simulate::{Plan, RunKey};
 use crate::system::Unaccepted;
@@ -24,6 +25,8 @@ pub(super) struct Clients {
     pub(super) cursors: Vec<ClientCursor>,
     /// Their sessions, unless the workload is plain.
     pub(super) sessions: Option<Sessions>,
+    /// Their inputs, if those come from a strategy.
+    pub(super) random: Option<RandomClients>,
     /// The nodes that would accept the current request.
     pub(super) acceptors: Vec<NodeId>,
     pub(super) unaccepted: Unaccepted,
@@ -35,17 +38,20 @@ impl Clients {
     pub(super) fn new(scenario: &AnyScenario, plan: &Plan, key: RunKey) -> Clients {
         let config = &scenario.storm;
         let sessions = Sessions::new(config, plan, key.streams());
-        let count = match (&sessions, config.request) {
-            (Some(sessions), _) => sessions.client_count(),
-            (None, Some(_)) => usize::from(plan.workload.clients),
-            (None, None) => scenario.lanes.len(),
+        let random = RandomClients::new(scenario, plan.workload.clients, key.streams());
+        let is_generated = config.generates_requests() || random.is_some();
+        let count = match &sessions {
+            Some(sessions) => sessions.client_count(),
+            None if is_generated => usize::from(plan.workload.clients),
+            None => scenario.lanes.len(),
         };
         Clients {
             rule: scenario.client_rule(),
             cursors: vec![ClientCursor::default(); count],
             sessions,
+            random,
             acceptors: Vec::new(),
-            unaccepted: if config.generates_requests() {
+            unaccepted: if is_generated {
                 Unaccepted::default()
             } else {
                 Unaccepted::all(scenario)
@@ -66,7 +72,7 @@ pub(in crate::simulate) struct ClientCursor {
     /// The index of its current request.
     pub(in crate::simulate) request: u32,
     /// When a node last accepted the request, if one has.
-    accepted_at: Option<u64>,
+    pub(super) accepted_at: Option<u64>,
     /// The last request that no node would accept, and the number of steps at that time.
     refused: Option<(u32, u64)>,
     /// The number of requests that it has given up.
@@ -87,6 +93,14 @@ impl Run<'_> {
     pub(super) fn resume_client(&mut self, client: ClientId, position: ClientPosition) {
         let ClientPosition { request, is_open } = position;
         let cursor = &mut self.clients.cursors[usize::from(client.0)];
+        if let Some(random) = &mut self.clients.random {
+            random.use_all_inputs(client);
+            // A retry would be another input, so the client gives the open request up.
+            if is_open && self.clients.rule == ClientRule::Retries {
+                cursor.request = request + 1;
+                return self.think(client);
+            }
+        }
         match &mut self.clients.sessions {
             // A session would sample another operation for an open request. It gives that up if it may.
             Some(_) if is_open && self.clients.rule == ClientRule::Waits => return,
@@ -186,17 +200,19 @@ impl Run<'_> {
     /// Returns whether the client sends its next request at once. It must not be waiting for an
     /// answer, and a burst ends with its script.
     fn continues_burst(&self, client: ClientId, node: NodeId) -> bool {
-        let (config, next) =
-            (&self.scenario.storm, self.clients.cursors[usize::from(client.0)].request);
+        let next = self.clients.cursors[usize::from(client.0)].request;
         self.clients.has_uneven_load
             && self.clients.rule == ClientRule::Continues
             && next > 0
-            && !(config.generates_requests() && next.is_multiple_of(MAX_GENERATED_BURST))
+            && !(next.is_multiple_of(MAX_GENERATED_BURST) && self.scenario.generates_requests())
             && self.cluster.collects_burst(node)
     }
 
     /// Lists the nodes that accept a request. Returns `false` if the client has no such request.
     fn find_acceptors(&mut self, client: ClientId, request: u32) -> bool {
+        if self.clients.random.is_some() {
+            return self.find_random_input(client, request);
+        }
         let cursor = &mut self.clients.cursors[usize::from(client.0)];
         let attempt = Some((request, self.outcome.tally.steps));
         // Only a step changes a node, but a message can be lost without one.

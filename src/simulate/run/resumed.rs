@@ -97,7 +97,7 @@ impl Resumed<'_> {
         let scenario = self.scenario;
         let latency = Span::micros(self.unit.as_micros().div_ceil(10)).min(MAX_LATENCY);
         let workload = Workload {
-            clients: scenario.storm.clients,
+            clients: scenario.random_inputs().map_or(scenario.storm.clients, |it| it.clients),
             think: self.unit * THINK_UNITS,
             repeats: scenario.repeats(),
             ..Workload::default()

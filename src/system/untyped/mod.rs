@@ -11,12 +11,14 @@
 //! - `scenario` converts scenarios and steps.
 //! - `numbered_cluster` is the simulator's interface to a running cluster, and `typed_cluster`
 //!   implements it.
+//! - `recipes` records where random inputs have come from.
 //! - `saved_values` reads and writes values in files, and `lenient` reads the inputs of logs.
 
 mod adapter;
 mod lenient;
 pub(crate) mod numbered_cluster;
 mod protocol;
+pub(crate) mod recipes;
 mod saved_values;
 mod scenario;
 mod timer_ids;

@@ -10,11 +10,12 @@ use crate::protocol::adapters::usage::{SharedUsage, Usage};
 use crate::protocol::node::Knockout;
 use crate::protocol::{
     Answered, ByzantineNodes, ClientId, Connections, Embeds, Label, Node, NodeId, Occurrence,
-    Outbox, Protocol, Rules, RuntimeHooks, Shared, StateView, Steps, Summary, Terms,
+    Outbox, Protocol, RandomInputs, Rules, RuntimeHooks, Shared, StateView, Steps, Summary, Terms,
 };
 use crate::scenario::audit::KnownViolation;
 use crate::scenario::{FunctionId, SampledOperation, To, Violation};
 use crate::system::untyped::numbered_cluster::ClusterFactory;
+use crate::system::untyped::recipes::Recipes;
 use crate::system::untyped::{
     AnyNode, AnyOccurrence, AnyOutbox, AnyScenario, AnyState, AnyStep, AnyWorld, Codec, Value,
     typed,
@@ -30,6 +31,7 @@ struct CheckContext {
     usage: SharedUsage,
     known: Vec<KnownViolation>,
     duplicated: OnceLock<DuplicatedRun>,
+    recipes: Recipes,
 }
 
 /// A run on set links that violates an invariant, and that the scenario's own links do not allow.
@@ -75,6 +77,7 @@ pub(crate) trait ErasedProtocol:
     fn action_at(&self, node: &AnyState, timer: &Value) -> Option<String>;
     fn is_work(&self, timer: &Value) -> bool;
     fn leaves_out(&self) -> Option<String>;
+    fn random_inputs(&self) -> Option<RandomInputs<Value>>;
     fn awaits_answers(&self) -> bool;
     fn answered_by(&self, event: &Value) -> Option<(ClientId, u32)>;
     fn client_name(&self, client: ClientId) -> Option<&'static str>;
@@ -120,6 +123,11 @@ impl AnyProtocol {
     /// Returns the first run that a reduced search has discarded because it needs duplicates.
     pub(crate) fn duplicated_run(&self) -> &OnceLock<DuplicatedRun> {
         &self.1.duplicated
+    }
+
+    /// Returns where the random inputs of the trace that is being shrunk have come from.
+    pub(crate) fn recipes(&self) -> &Recipes {
+        &self.1.recipes
     }
 
     /// Returns the violations that all engines continue past.
@@ -259,6 +267,10 @@ impl Protocol for AnyProtocol {
 
     fn leaves_out(&self) -> Option<String> {
         self.0.leaves_out()
+    }
+
+    fn random_inputs(&self) -> Option<RandomInputs<Value>> {
+        self.0.random_inputs()
     }
 
     fn awaited_answers(&self) -> Option<Answered<Self>> {

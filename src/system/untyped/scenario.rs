@@ -65,7 +65,7 @@ fn untyped<P: Protocol>(
     adapter: Adapter<P>,
     codec: Option<Arc<dyn Codec>>,
 ) -> AnyScenario {
-    let scenario = scenario.clone().with_fault_goals();
+    let scenario = scenario.clone().with_fault_goals().with_sampled_scripts();
     let input = |input: &P::Input| (adapter.input)(input.clone());
     let step = |step: &Step<P>| Step {
         node: step.node,

@@ -9,6 +9,7 @@ use crate::protocol::connections::{
     Arrival, ConnectionFault, ConnectionWork, Outage, PeerStatus, Segment,
 };
 use crate::protocol::node::Knockout;
+use crate::protocol::random_inputs::RandomInputs;
 use crate::protocol::runtime::Wrapper;
 use crate::protocol::{
     ByzantineNodes, ClientId, Connections, Embeds, InFlightRef, Label, Mailbox, Node, NodeId,
@@ -225,6 +226,10 @@ impl<P: Protocol> ErasedProtocol for Typed<P> {
 
     fn leaves_out(&self) -> Option<String> {
         self.scenario.protocol.leaves_out()
+    }
+
+    fn random_inputs(&self) -> Option<RandomInputs<Value>> {
+        Some(self.scenario.protocol.random_inputs()?.map(Value::of))
     }
 
     fn awaits_answers(&self) -> bool {

@@ -10,6 +10,7 @@ mod interrupts;
 mod measures;
 mod network_bugs;
 mod plans;
+mod random_inputs;
 mod reach;
 mod rules;
 mod stalling;

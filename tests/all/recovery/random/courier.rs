@@ -6,8 +6,8 @@ use std::collections::{BTreeSet, VecDeque};
 use splitbrain::settings::TimerBound;
 use splitbrain::simulate::SimulationConfig;
 use splitbrain::{
-    Act, Faults, Goal, Invariant, NodeId, Observed, Outbox, Protocol, RecoveryConfig, Scenario,
-    Step, To, Units, data,
+    Act, ClientId, Faults, Goal, Invariant, NodeId, Observed, Outbox, Protocol, RandomInputs,
+    RecoveryConfig, Scenario, Step, To, Units, data,
 };
 use test_support::engine::require;
 use test_support::random::Rng;
@@ -31,6 +31,8 @@ pub struct Courier {
     idle_ticks: u8,
     /// Whether the worker relies on its connections never ending.
     is_fragile: bool,
+    /// Whether simulated runs sample their jobs from a strategy.
+    pub has_strategy: bool,
 }
 
 #[data(Saved, Copy)]
@@ -95,6 +97,16 @@ impl Protocol for Courier {
     type Timer = Timer;
     type Input = u8;
     type Event = Event;
+
+    fn random_inputs(&self) -> Option<RandomInputs<u8>> {
+        // The jobs of a run differ.
+        let jobs = |client: ClientId, number: u32| {
+            let first = 100 * client.0 + 10 * number as u8;
+            first + 1..first + 10
+        };
+        let jobs = RandomInputs::numbered(jobs).to([SENDER]).clients(2).per_client(3);
+        self.has_strategy.then_some(jobs)
+    }
 
     fn start(&self, out: &mut Outbox<Self>) -> State {
         self.set_chore(out);
@@ -227,6 +239,7 @@ impl Settings {
                 chore,
                 idle_ticks: random.pick(&[0, 0, 0, 15]),
                 is_fragile,
+                has_strategy: false,
             },
         }
     }

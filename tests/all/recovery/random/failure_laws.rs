@@ -337,7 +337,8 @@ fn courier<P: Saved>(
 fn assert_case(law: Law, number: u32) -> Option<()> {
     // The tables and the other laws use lower seeds.
     let random = &mut Rng::xorshift(u64::from(number) + (2 << 32));
-    let settings = Settings::new(random);
+    let mut settings = Settings::new(random);
+    settings.courier.has_strategy = number % 4 == 1;
     match (number % 3, settings.resets) {
         (0, None) => ring::<Ring>(number, random).assert(law),
         (0, Some(_)) => ring::<WithConnections<Ring>>(number, random).assert(law),

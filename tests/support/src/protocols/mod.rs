@@ -3,5 +3,6 @@
 pub mod beacon;
 pub mod counter;
 pub mod executed;
+pub mod mirror;
 pub mod puppet;
 pub mod table;

@@ -1,0 +1,134 @@
+//! Which inputs of a protocol's [`RandomInputs`] a run and a search get.
+//!
+//! An input depends only on the streams of its run, its client, its number and the attempt. So a stalled
+//! run repeats, and the shrinker can find where a value came from.
+
+use crate::protocol::{ClientId, NodeId, Protocol, RandomInputs};
+use crate::scenario::reason_format::stable_hash;
+use crate::scenario::{ClientScript, Scenario, To};
+use crate::util::random::mix;
+
+/// A client tries this many different inputs for one request, in turn, until a node accepts one.
+pub(crate) const ATTEMPTS: u32 = 64;
+/// The streams of the inputs that a search gets in place of scripts.
+pub(crate) const SEARCH_STREAMS: (u64, u64) = (0, u64::MAX);
+/// The number of those inputs.
+const SEARCH_INPUTS: u32 = 3;
+/// One input in this many has the seed of an earlier one. Large values would never be equal by chance.
+const REUSE: u64 = 8;
+
+/// Returns the seed of an input. `streams` are the seed and the number of its run.
+pub(crate) fn input_seed(streams: (u64, u64), client: ClientId, number: u32, attempt: u32) -> u64 {
+    let of = |client: u64, number: u64, attempt: u64| {
+        [streams.1, client, number, attempt].into_iter().fold(streams.0, mix)
+    };
+    let own = of(client.0.into(), number.into(), attempt.into());
+    if attempt > 0 || !mix(own, 3).is_multiple_of(REUSE) {
+        return own;
+    }
+    of(mix(own, 4) % (u64::from(client.0) + 1), mix(own, 5) % (u64::from(number) + 1), 0)
+}
+
+/// Returns how many inputs a client sends in a run, if that may have `max`. Half the runs are short.
+pub(crate) fn input_count((seed, run): (u64, u64), client: ClientId, max: u16) -> u32 {
+    let of_run = mix(mix(seed, run), u64::MAX);
+    let max = if of_run.is_multiple_of(2) { max } else { max.div_ceil(4) };
+    1 + (mix(of_run, client.0.into()) % u64::from(max)) as u32
+}
+
+impl<I: std::fmt::Debug + 'static> RandomInputs<I> {
+    /// Returns the target of the input with this seed.
+    pub(crate) fn target(&self, seed: u64) -> To {
+        match self.targets.len() as u64 {
+            0 => To::Any,
+            count => To::Node(self.targets[(mix(seed, 6) % count) as usize]),
+        }
+    }
+
+    pub(crate) fn sample(
+        &self,
+        streams: (u64, u64),
+        client: ClientId,
+        number: u32,
+        attempt: u32,
+    ) -> (To, I) {
+        let seed = input_seed(streams, client, number, attempt);
+        (self.target(seed), self.tree(client, number, seed).current())
+    }
+}
+
+impl<P: Protocol> Scenario<P> {
+    /// Returns the protocol's strategy, unless the settings of the simulation generate the requests.
+    pub(crate) fn random_inputs(&self) -> Option<RandomInputs<P::Input>> {
+        self.protocol.random_inputs().filter(|_| !self.storm.generates_requests())
+    }
+
+    pub(crate) fn has_random_inputs(&self) -> bool {
+        self.random_inputs().is_some()
+    }
+
+    /// Whether the clients of a simulation do not follow the scripts.
+    pub(crate) fn generates_requests(&self) -> bool {
+        self.storm.generates_requests() || self.has_random_inputs()
+    }
+
+    /// Returns the most clients of a simulated run.
+    pub(crate) fn simulated_clients(&self) -> u8 {
+        match self.random_inputs() {
+            Some(inputs) => inputs.clients,
+            None if self.storm.generates_requests() => self.storm.clients,
+            None => self.lanes.len() as u8,
+        }
+    }
+
+    /// Gives the search a few inputs of the strategy, if there is one and no script has an input.
+    pub(crate) fn with_sampled_scripts(mut self) -> Self {
+        if self.lanes.iter().all(|script| script.inputs.is_empty())
+            && let Some(inputs) = self.random_inputs()
+        {
+            self.lanes = sampled_scripts(&inputs);
+        }
+        self
+    }
+
+    /// Returns the scripts of a search, if they come from the strategy.
+    pub(crate) fn scripts_from_strategy(&self) -> Option<Vec<ClientScript<P>>> {
+        let sampled = sampled_scripts(&self.random_inputs()?);
+        let inputs = |scripts: &[ClientScript<P>]| {
+            Vec::from_iter(scripts.iter().map(|script| script.inputs.clone()))
+        };
+        (self.lanes.is_empty() || inputs(&self.lanes) == inputs(&sampled)).then_some(sampled)
+    }
+
+    /// Returns a hash of the inputs that the strategy gives a run, to notice when it has changed.
+    pub(crate) fn inputs_digest(&self, streams: (u64, u64)) -> Option<u64> {
+        let inputs = self.random_inputs()?;
+        let mut text = format!("{} {}", inputs.clients, inputs.per_client);
+        for client in (0..inputs.clients).map(ClientId) {
+            for number in 0..inputs.per_client.into() {
+                text += &format!(" {:?}", inputs.sample(streams, client, number, 0));
+            }
+        }
+        Some(stable_hash(&text))
+    }
+
+    /// Returns a target of the strategy that is not in the cluster.
+    pub(super) fn missing_target(&self) -> Option<NodeId> {
+        self.random_inputs()?.targets.into_iter().find(|node| node.index() >= self.nodes)
+    }
+}
+
+/// Returns a few inputs that differ if they can. Each has its own client if there are enough, so that one
+/// that is refused holds no other back.
+fn sampled_scripts<P: Protocol>(inputs: &RandomInputs<P::Input>) -> Vec<ClientScript<P>> {
+    let clients = u32::from(inputs.clients).min(SEARCH_INPUTS);
+    let mut scripts = vec![ClientScript::<P> { inputs: Vec::new() }; clients as usize];
+    for index in 0..SEARCH_INPUTS.min(clients * u32::from(inputs.per_client)) {
+        let (client, number) = (ClientId((index % clients) as u8), index / clients);
+        let sample = |attempt| inputs.sample(SEARCH_STREAMS, client, number, attempt);
+        let is_new = |new: &_| scripts.iter().all(|script| !script.inputs.contains(new));
+        let input = (0..ATTEMPTS).map(sample).find(is_new).unwrap_or_else(|| sample(0));
+        scripts[usize::from(client.0)].inputs.push(input);
+    }
+    scripts
+}

@@ -1,0 +1,85 @@
+//! The clients of a run whose inputs come from the protocol's strategy.
+
+use crate::protocol::{ClientId, RandomInputs};
+use crate::scenario::To;
+use crate::scenario::clients::ClientRule;
+use crate::scenario::sampled_inputs::{ATTEMPTS, input_count};
+use crate::simulate::run::Run;
+use crate::system::untyped::{AnyScenario, Value};
+
+/// How many inputs a client tries at once, before it thinks again.
+const TRIES: u32 = 4;
+
+pub(super) struct RandomClients {
+    inputs: RandomInputs<Value>,
+    streams: (u64, u64),
+    clients: Vec<RandomClient>,
+}
+
+#[derive(Default)]
+struct RandomClient {
+    /// The number of its requests in this run.
+    count: u32,
+    /// The number of its current request, and the inputs that it has tried for that.
+    number: u32,
+    tried: Vec<(To, Value)>,
+    /// The index of the one that it has tried last.
+    attempt: u32,
+}
+
+impl RandomClients {
+    pub(super) fn new(scenario: &AnyScenario, count: u8, streams: (u64, u64)) -> Option<Self> {
+        let inputs = scenario.random_inputs()?;
+        let config = &scenario.storm;
+        let is_endless = config.progress.is_some() && config.repeats != Some(false);
+        let client = |id| RandomClient {
+            count: if is_endless { u32::MAX } else { input_count(streams, id, inputs.per_client) },
+            ..RandomClient::default()
+        };
+        let clients = (0..count).map(ClientId).map(client).collect();
+        Some(RandomClients { inputs, streams, clients })
+    }
+
+    /// Lets a client send as many inputs as any run has.
+    pub(super) fn use_all_inputs(&mut self, client: ClientId) {
+        let count = &mut self.clients[usize::from(client.0)].count;
+        *count = u32::from(self.inputs.per_client).max(*count);
+    }
+
+    /// Returns the input for a request: the last one if it `is_retry`, and otherwise another.
+    fn input(&mut self, id: ClientId, number: u32, is_retry: bool) -> Option<&(To, Value)> {
+        let client = &mut self.clients[usize::from(id.0)];
+        if number >= client.count {
+            return None;
+        }
+        if number != client.number || client.tried.is_empty() {
+            (client.number, client.attempt) = (number, 0);
+            client.tried.clear();
+        } else if !is_retry {
+            client.attempt = (client.attempt + 1) % ATTEMPTS;
+        }
+        if client.attempt as usize == client.tried.len() {
+            client.tried.push(self.inputs.sample(self.streams, id, number, client.attempt));
+        }
+        client.tried.get(client.attempt as usize)
+    }
+}
+
+impl Run<'_> {
+    /// Looks for an input that a node accepts, and lists those nodes. Returns `false` if the client has no
+    /// such request.
+    pub(super) fn find_random_input(&mut self, client: ClientId, request: u32) -> bool {
+        let clients = &mut self.clients;
+        let is_retry = clients.rule != ClientRule::Continues
+            && clients.cursors[usize::from(client.0)].accepted_at.is_some();
+        let Some(random) = &mut clients.random else { return false };
+        for _ in 0..TRIES {
+            let Some((to, input)) = random.input(client, request, is_retry) else { return false };
+            self.cluster.offer(*to, input, &mut clients.acceptors);
+            if is_retry || !clients.acceptors.is_empty() {
+                break;
+            }
+        }
+        true
+    }
+}
