@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 
 use crdts::{CmRDT, CvRDT, MVReg, Map};
 use splitbrain::adapters::{Document, Documents, documents};
-use splitbrain::{NodeId, Scenario, data};
+use splitbrain::proptest::prelude::*;
+use splitbrain::{NodeId, RandomInputs, Scenario, data};
 
 /// A replica's ID and its map.
 pub struct Replica(u8, Registers);
@@ -28,6 +29,9 @@ impl Document for Replica {
 
     fn open(me: NodeId) -> Replica {
         Replica(me.0, Map::new())
+    }
+    fn random_edits() -> Option<RandomInputs<Edit>> {
+        Some(RandomInputs::new(prop_oneof![Just(Edit::Remove), (0..4_u8).prop_map(Edit::Write)]))
     }
     fn edit(&mut self, edit: &Edit) -> Option<Registers> {
         let Replica(me, map) = self;

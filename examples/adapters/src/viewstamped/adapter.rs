@@ -2,8 +2,8 @@
 
 use splitbrain::adapters::Keyed;
 use splitbrain::{
-    Faults, Goal, Invariant, InvariantResult, NodeId, Nodes, Nothing, Outbox, Protocol, Scenario,
-    To, Units, data, violated,
+    Faults, Goal, Invariant, InvariantResult, NodeId, Nodes, Nothing, Outbox, Protocol,
+    RandomInputs, Scenario, To, Units, data, violated,
 };
 use splitbrain_process::sealed::{Machine, Sealed};
 
@@ -59,6 +59,9 @@ impl Protocol for Viewstamped {
     type Input = u32;
     type Event = Nothing;
 
+    fn random_inputs(&self) -> Option<RandomInputs<u32>> {
+        Some(RandomInputs::new(1..1000_u32))
+    }
     fn start(&self, out: &mut Outbox<Self>) -> Self::State {
         let server = Sealed::new(out.me(), out);
         set_timer(&server, out);
