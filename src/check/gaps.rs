@@ -66,7 +66,7 @@ impl CheckState {
             None => sampling.is_exercised(),
         };
         let lacks_requests = self.lacks_scripts() && self.request.runs.is_none();
-        (lacks_requests || self.scenario.has_random_inputs())
+        (lacks_requests || self.scenario.may_need_other_inputs(what))
             && self.sampling.iter().any(has_reached)
     }
 

@@ -319,7 +319,9 @@ impl CheckState {
         if self.scenario.has_random_inputs() {
             // A goal may need inputs that only the strategy has.
             for what in evidence.unreached.extract_if(.., |what| self.is_left_to_runs(what)) {
-                let note = format!("only simulated runs, with other inputs, have reached: {what}");
+                let note = format!(
+                    "left to the simulated runs, which have other inputs than the search: {what}"
+                );
                 searched.facts.notes.push(Note::Other(note));
             }
         }

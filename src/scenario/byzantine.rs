@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use crate::protocol::byzantine::{TimerOrForgery, WithByzantine};
 use crate::protocol::{NodeId, Protocol, World};
 use crate::scenario::invariant::nodes_in;
-use crate::scenario::{Scenario, TimerBound, TimerRule, Timers, To};
+use crate::scenario::{Scenario, TimerBound, TimerRule, Timers};
 use crate::util::lists::map_vec;
 use crate::util::shape::simplified_debug;
 
@@ -65,14 +65,11 @@ impl<P: Protocol> Scenario<P> {
 
     /// Rejects an input for a Byzantine node, which would block its client forever.
     pub(super) fn check_no_byzantine_inputs(&self) -> Result<(), String> {
-        for (to, _) in self.lanes.iter().flat_map(|script| &script.inputs) {
-            if let To::Node(node) = *to
-                && self.is_byzantine_node(node)
-            {
-                return Err(format!(
-                    "an input is bound to {node}, but a Byzantine node takes none: remove that input"
-                ));
-            }
+        if let Some(node) = self.input_targets().into_iter().find(|it| self.is_byzantine_node(*it))
+        {
+            return Err(format!(
+                "an input is bound to {node}, but a Byzantine node takes none: remove that input"
+            ));
         }
         Ok(())
     }

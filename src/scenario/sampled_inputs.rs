@@ -9,7 +9,9 @@ use crate::scenario::{ClientScript, Scenario, To};
 use crate::util::random::mix;
 
 /// A client tries this many different inputs for one request, in turn, until a node accepts one.
-pub(crate) const ATTEMPTS: u32 = 64;
+pub(crate) const ATTEMPTS: u32 = 1 << 16;
+/// The attempts of a search to find an input that it does not have yet.
+const SEARCH_ATTEMPTS: u32 = 64;
 /// The streams of the inputs that a search gets in place of scripts.
 pub(crate) const SEARCH_STREAMS: (u64, u64) = (0, u64::MAX);
 /// The number of those inputs.
@@ -100,6 +102,13 @@ impl<P: Protocol> Scenario<P> {
         (self.lanes.is_empty() || inputs(&self.lanes) == inputs(&sampled)).then_some(sampled)
     }
 
+    /// Returns whether simulated runs may stand in for a search that has not reached `what`. A goal may
+    /// need other inputs, but a script of the user must do what it is written for.
+    pub(crate) fn may_need_other_inputs(&self, what: &str) -> bool {
+        let is_goal = self.goals.iter().any(|goal| goal.name == what);
+        self.has_random_inputs() && (is_goal || self.scripts_from_strategy().is_some())
+    }
+
     /// Returns a hash of the inputs that the strategy gives a run, to notice when it has changed.
     pub(crate) fn inputs_digest(&self, streams: (u64, u64)) -> Option<u64> {
         let inputs = self.random_inputs()?;
@@ -112,9 +121,15 @@ impl<P: Protocol> Scenario<P> {
         Some(stable_hash(&text))
     }
 
-    /// Returns a target of the strategy that is not in the cluster.
-    pub(super) fn missing_target(&self) -> Option<NodeId> {
-        self.random_inputs()?.targets.into_iter().find(|node| node.index() >= self.nodes)
+    /// Returns the nodes that the scripts and the strategy name as targets.
+    pub(super) fn input_targets(&self) -> Vec<NodeId> {
+        let mut targets = self.random_inputs().map_or(Vec::new(), |inputs| inputs.targets);
+        for (to, _) in self.lanes.iter().flat_map(|script| &script.inputs) {
+            if let To::Node(node) = to {
+                targets.push(*node);
+            }
+        }
+        targets
     }
 }
 
@@ -127,7 +142,7 @@ fn sampled_scripts<P: Protocol>(inputs: &RandomInputs<P::Input>) -> Vec<ClientSc
         let (client, number) = (ClientId((index % clients) as u8), index / clients);
         let sample = |attempt| inputs.sample(SEARCH_STREAMS, client, number, attempt);
         let is_new = |new: &_| scripts.iter().all(|script| !script.inputs.contains(new));
-        let input = (0..ATTEMPTS).map(sample).find(is_new).unwrap_or_else(|| sample(0));
+        let input = (0..SEARCH_ATTEMPTS).map(sample).find(is_new).unwrap_or_else(|| sample(0));
         scripts[usize::from(client.0)].inputs.push(input);
     }
     scripts

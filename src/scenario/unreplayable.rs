@@ -10,7 +10,7 @@ const REMEDY: &str = "take random numbers and time from the outbox, and replace 
     with `BTreeMap`. For code that you cannot change, `splitbrain_process::sealed` makes all three repeat; \
     its documentation lists what it cannot control, such as global variables. Give each node its own seed, \
     because one seed for all hides the bugs in which nodes disagree";
-const DOCUMENT_REMEDY: &str = "check a document that uses random IDs, the clock or `HashMap` with \
+const DOCUMENT_REMEDY: &str = "check a document that uses random IDs, the clock or hash maps with \
     `splitbrain_process::sealed::documents`; its module lists what it cannot control, such as global \
     variables. Do not give all replicas the same seed, because that hides the bugs in which they diverge";
 

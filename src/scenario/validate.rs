@@ -1,20 +1,14 @@
 //! The parts of [`Scenario::validate`]. Each error is a message for the user.
 
 use crate::protocol::{Links, NodeId, Protocol, Span};
-use crate::scenario::{InvariantKind, Scenario, To};
+use crate::scenario::{InvariantKind, Scenario};
 use crate::util::lists::SharedSort;
 
 impl<P: Protocol> Scenario<P> {
     pub(super) fn check_node_ids(&self) -> Result<(), String> {
         let out_of_range = |node: &NodeId| node.index() >= self.nodes;
-        let bad_target =
-            self.lanes.iter().flat_map(|script| &script.inputs).find_map(|(to, _)| match to {
-                To::Node(node) if out_of_range(node) => Some(*node),
-                To::Node(_) | To::Any => None,
-            });
-
         let last = NodeId::at(self.nodes - 1);
-        if let Some(node) = bad_target.or(self.missing_target()) {
+        if let Some(node) = self.input_targets().into_iter().find(out_of_range) {
             return Err(format!("an input is bound to {node}, but the cluster ends at {last}"));
         }
         if let Some(node) = self.clocks.of.iter().find(|node| out_of_range(node)) {

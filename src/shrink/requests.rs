@@ -27,6 +27,8 @@ pub(super) struct Requests {
     give_ups: usize,
     /// Whether they come from a strategy.
     pub(super) are_random: bool,
+    /// The most that each client takes from it.
+    max_random: u32,
 }
 
 /// Which request stands in for one that comes after a gap. Those before it are added.
@@ -47,6 +49,7 @@ impl Requests {
             repeats,
             give_ups: give_ups(scenario, trace).len(),
             are_random: scenario.has_random_inputs(),
+            max_random: max_random(scenario, trace),
         };
         requests.are_in_order(scenario, trace).then_some(requests)
     }
@@ -61,6 +64,7 @@ impl Requests {
         replaced: &Value,
     ) -> Vec<(To, Value)> {
         match self.are_random {
+            true if number >= self.max_random => Vec::new(),
             true => Vec::from_iter(scenario.renumbered(client, replaced, number)),
             false => scenario.client_inputs(client, number, self.repeats),
         }
@@ -230,4 +234,17 @@ fn most_similar(mut requests: Vec<(To, Value)>, input: &Value) -> Option<(To, Va
     }
     let text = format!("{input:?}");
     requests.into_iter().max_by_key(|(_, request)| common_affix_len(&format!("{request:?}"), &text))
+}
+
+/// Returns the limit of `RandomInputs::per_client`, unless the run of `trace` has had none.
+fn max_random(scenario: &AnyScenario, trace: &[AnyStep]) -> u32 {
+    let Some(inputs) = scenario.random_inputs() else { return 0 };
+    let mut sent = BTreeMap::<ClientId, (u32, Option<&Value>)>::new();
+    for step in trace {
+        let AnyAct::Input { client, input } = &step.act else { continue };
+        let (count, last) = sent.entry(*client).or_default();
+        *count += u32::from(last.replace(input) != Some(input) || !scenario.retries());
+    }
+    let limit = u32::from(inputs.per_client);
+    if sent.values().any(|(count, _)| *count > limit) { u32::MAX } else { limit }
 }

@@ -132,9 +132,10 @@ fn search(
 ) {
     let trace = shrinker.failing.clone();
     let mut next = Move::Simplify;
-    while !shrinker.is_exhausted() && trees.iter_mut().all(|(_, tree)| next.apply(tree)) {
+    while !shrinker.is_exhausted() {
         recipe.moves.push(next);
-        let values = Vec::from_iter(trees.iter().map(|(_, tree)| (recipe.clone(), tree.current())));
+        let values = trees.iter_mut().map(|(_, it)| Some((recipe.clone(), next.next_value(it)?)));
+        let Some(values) = values.collect::<Option<Vec<_>>>() else { return };
         let changes = Vec::from_iter(trees.iter().map(|(request, _)| *request).zip(&values));
         next = if attempt(shrinker, &trace, &changes) { Move::Simplify } else { Move::Complicate };
     }
@@ -179,14 +180,12 @@ fn simpler(
     let mut tree = recipe.tree(inputs, request.client, request.number);
     let mut chain = Vec::new();
     for _ in 0..MAX_CHAIN {
-        if !tree.simplify() {
-            break;
-        }
+        let Some(value) = Move::Simplify.next_value(&mut tree) else { break };
         recipe.moves.push(Move::Simplify);
         if chain.len() == FIRST_CHOICES + LAST_CHOICES {
             chain.remove(FIRST_CHOICES);
         }
-        chain.push((recipe.clone(), tree.current()));
+        chain.push((recipe.clone(), value));
     }
     chain
 }

@@ -1,10 +1,10 @@
-//! Finds the scripted requests that no run of a check has accepted.
+//! Finds the requests that no run of a check has accepted.
 
-use crate::protocol::{Act, ClientId, Step};
-use crate::scenario::To;
+use crate::protocol::{Act, ClientId, RandomInputs, Step};
 use crate::scenario::facts::Note;
+use crate::scenario::{Invariant, To};
 use crate::system::search_state::initial_monitors;
-use crate::system::untyped::{AnyScenario, AnyStep, Value};
+use crate::system::untyped::{AnyProtocol, AnyScenario, AnyStep, Value};
 use crate::system::{Dispatcher, Observations, SearchState};
 
 /// By client: the number of requests at the end of its script that no run has accepted. It may leave
@@ -23,6 +23,44 @@ impl Unaccepted {
         if let Some(left) = self.0.get_mut(client) {
             *left = scenario.lanes[client].inputs.len().saturating_sub(count).min(*left);
         }
+    }
+
+    /// Returns what the runs of a simulation should accept. Of a strategy, that is the first requests of
+    /// any one client.
+    pub(crate) fn of_simulation(scenario: &AnyScenario) -> Unaccepted {
+        match scenario.random_inputs() {
+            Some(inputs) => Unaccepted(vec![expected_requests(&inputs)]),
+            None if scenario.storm.generates_requests() => Unaccepted::default(),
+            None => Unaccepted::all(scenario),
+        }
+    }
+
+    /// Records that a client of a strategy has had `count` requests accepted.
+    pub(crate) fn accept_random(&mut self, inputs: &RandomInputs<Value>, count: usize) {
+        if let Some(left) = self.0.first_mut() {
+            *left = expected_requests(inputs).saturating_sub(count).min(*left);
+        }
+    }
+
+    /// Like [`unreached`](Self::unreached), for a simulation, whose requests may come from a strategy.
+    pub(crate) fn unreached_by_runs(
+        &self,
+        scenario: &AnyScenario,
+        only: Option<&str>,
+    ) -> Vec<String> {
+        let Some(inputs) = scenario.random_inputs() else { return self.unreached(scenario, only) };
+        let left = self.0.first().copied().unwrap_or(0);
+        if left == expected_requests(&inputs) {
+            return vec!["a random input that a node accepts".to_string()];
+        }
+        let describe = |invariant: &AnyInvariant| {
+            format!(
+                "a client's second random input, so `{}` was not checked for it: its node may stay \
+                 busy, or set `RandomInputs::per_client` to 1",
+                invariant.name
+            )
+        };
+        Vec::from_iter(checked_responses(scenario, only).next().filter(|_| left > 0).map(describe))
     }
 
     /// Removes the requests that other runs have accepted.
@@ -82,13 +120,26 @@ impl Unaccepted {
 }
 
 type Requests<'s> = &'s [(To, Value)];
+type AnyInvariant = Invariant<AnyProtocol>;
+
+/// The second request of a client shows that the first has not left its node stuck.
+fn expected_requests(inputs: &RandomInputs<Value>) -> usize {
+    inputs.per_client.min(2).into()
+}
+
+/// Returns the `responds` invariants that are checked.
+fn checked_responses<'s>(
+    scenario: &'s AnyScenario,
+    only: Option<&str>,
+) -> impl Iterator<Item = &'s AnyInvariant> {
+    scenario.invariants.iter().filter(move |invariant| {
+        invariant.responses.is_some() && only.is_none_or(|only| only == invariant.name)
+    })
+}
 
 /// Returns a `responds` invariant that opens an obligation when it observes this input.
 fn opened_by(scenario: &AnyScenario, input: &AnyStep, only: Option<&str>) -> Option<&'static str> {
-    let mut checked = scenario.invariants.iter().filter(|invariant| {
-        invariant.responses.is_some() && only.is_none_or(|only| only == invariant.name)
-    });
-    let opens = checked.find(|invariant| {
+    let opens = checked_responses(scenario, only).find(|invariant| {
         let mut monitors = initial_monitors(scenario);
         let world = SearchState::first(scenario).world;
         if let Some(node) = world.nodes.get(input.node.index()) {

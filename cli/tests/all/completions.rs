@@ -38,7 +38,7 @@ fn bash_completes_names_of_the_given_model() {
         ("splitbrain simulate raft --preset c", "calm clocks crashes"),
         ("splitbrain explore lock --only mut", "mutual-exclusion"),
         ("splitbrain explore lock --ti", "--ticks --time"),
-        ("splitbrain check --al", "--all"),
+        ("splitbrain check --al", "--all --allow"),
         ("splitbrain help com", "completions"),
         ("splitbrain check-", "check-isolation check-log"),
     ] {

@@ -279,13 +279,13 @@ impl FileCheck<'_> {
 
         // A goal that a complete search has missed stays missed, if the scenario is made for a search.
         let FixRequest { declared, engines, .. } = *self.fix;
-        let is_final = !self.result.evidence.unreached.is_empty()
+        let unreached = &self.result.evidence.unreached;
+        let is_final = unreached.iter().any(|what| !declared.may_need_other_inputs(what))
             && engines != Engines::Simulation
-            && !declared.lacks_scripts()
-            && !declared.has_random_inputs();
+            && !declared.lacks_scripts();
         if scope == Scope::Declared && !is_final {
-            let (missed, is_sample) =
-                (self.progress.missed.take(), self.progress.unproved.is_some());
+            let missed = self.progress.missed.take();
+            let is_sample = self.progress.unproved.is_some() || declared.has_random_inputs();
             evidence.unreached.retain(|what| {
                 // An unfinished search says only which goals it has reached.
                 let is_goal = declared.goals.iter().any(|goal| goal.name == what);
@@ -376,6 +376,7 @@ impl FileCheck<'_> {
         let Some((why, advice)) = progress.unproved else {
             result.status = Some(FixStatus::Fixed { states: progress.states });
             result.notes.extend(key_caveats(fix.declared).iter().map(|note| note.to_string()));
+            result.notes.extend(inputs_note(fix.declared));
             let clocks = &fix.declared.clocks;
             if !clocks.of.is_empty() {
                 result.notes.push(format!(
@@ -405,6 +406,16 @@ impl FileCheck<'_> {
         }
         result
     }
+}
+
+/// Says that a proof leaves out other inputs of the scenario's strategy.
+fn inputs_note(scenario: &AnyScenario) -> Option<String> {
+    let others = match scenario.prefix {
+        Some(_) => "not tried, because no simulated run can start after the prefix",
+        None => "only sampled",
+    };
+    let note = format!("a search has a few inputs, and the others of the strategy are {others}");
+    scenario.has_random_inputs().then_some(note)
 }
 
 impl Progress {

@@ -67,6 +67,7 @@ impl LogChecker<'_> {
             }
         }
         if !(has_lines && self.lines.kinds.include_all(Verb::Input)) {
+            self.cuts.cut_if(self.scenario.has_random_inputs(), SearchCut::RandomInput);
             for request in self.client_inputs(run, me) {
                 if !(has_lines && self.view(Verb::Input, &request.input).logged) {
                     causes.extend(self.guessed_input(run, me, request));
@@ -331,6 +332,7 @@ impl LogChecker<'_> {
         });
         // Which request is a client's next depends on the order of the nodes' lines.
         self.cuts.cut_if(!requests.is_empty(), SearchCut::PartialInput);
+        self.cuts.cut_if(self.scenario.has_random_inputs(), SearchCut::RandomInput);
         if requests.is_empty() {
             self.record_rejection(run, me, || {
                 let hint =

@@ -541,7 +541,7 @@ impl CampaignTotals {
             );
         }
         let only = campaign.only.as_deref();
-        missing.extend(self.unaccepted.unreached(scenario, only));
+        missing.extend(self.unaccepted.unreached_by_runs(scenario, only));
         if results.runs == 0 {
             missing.push("a single run".to_string());
         }

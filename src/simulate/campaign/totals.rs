@@ -174,7 +174,10 @@ impl CampaignTotals {
         CampaignTotals {
             results,
             counts: Counts::default(),
-            unaccepted: Unaccepted::all(scenario),
+            unaccepted: match scenario.has_random_inputs() {
+                true => Unaccepted::of_simulation(scenario),
+                false => Unaccepted::all(scenario),
+            },
             timers: TimerUse::default(),
             digest: 0,
             first_digest: 0,

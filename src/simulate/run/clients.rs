@@ -51,11 +51,7 @@ impl Clients {
             sessions,
             random,
             acceptors: Vec::new(),
-            unaccepted: if is_generated {
-                Unaccepted::default()
-            } else {
-                Unaccepted::all(scenario)
-            },
+            unaccepted: Unaccepted::of_simulation(scenario),
             has_uneven_load: scenario.profile().has_uneven_load,
         }
     }
@@ -188,11 +184,12 @@ impl Run<'_> {
                 self.think(client);
             }
             if !self.output.outside_constraint {
-                self.clients.unaccepted.accept(
-                    self.scenario,
-                    client.0.into(),
-                    request as usize + 1,
-                );
+                let (Clients { unaccepted, random, .. }, count) =
+                    (&mut self.clients, request as usize + 1);
+                match random {
+                    Some(random) => unaccepted.accept_random(&random.inputs, count),
+                    None => unaccepted.accept(self.scenario, client.0.into(), count),
+                }
             }
         }
     }

@@ -11,7 +11,7 @@ use crate::system::untyped::{AnyScenario, Value};
 const TRIES: u32 = 4;
 
 pub(super) struct RandomClients {
-    inputs: RandomInputs<Value>,
+    pub(super) inputs: RandomInputs<Value>,
     streams: (u64, u64),
     clients: Vec<RandomClient>,
 }
@@ -20,10 +20,9 @@ pub(super) struct RandomClients {
 struct RandomClient {
     /// The number of its requests in this run.
     count: u32,
-    /// The number of its current request, and the inputs that it has tried for that.
+    /// The number of its current request, and the input that it has tried last for that.
     number: u32,
-    tried: Vec<(To, Value)>,
-    /// The index of the one that it has tried last.
+    input: Option<(To, Value)>,
     attempt: u32,
 }
 
@@ -52,16 +51,13 @@ impl RandomClients {
         if number >= client.count {
             return None;
         }
-        if number != client.number || client.tried.is_empty() {
-            (client.number, client.attempt) = (number, 0);
-            client.tried.clear();
-        } else if !is_retry {
-            client.attempt = (client.attempt + 1) % ATTEMPTS;
+        let is_new = number != client.number || client.input.is_none();
+        if is_new || !is_retry {
+            client.number = number;
+            client.attempt = if is_new { 0 } else { (client.attempt + 1) % ATTEMPTS };
+            client.input = Some(self.inputs.sample(self.streams, id, number, client.attempt));
         }
-        if client.attempt as usize == client.tried.len() {
-            client.tried.push(self.inputs.sample(self.streams, id, number, client.attempt));
-        }
-        client.tried.get(client.attempt as usize)
+        client.input.as_ref()
     }
 }
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use crate::protocol::node::try_user_code;
 use crate::protocol::random_inputs::InputTree;
 use crate::protocol::{ClientId, RandomInputs};
 use crate::scenario::To;
@@ -23,6 +24,11 @@ impl Move {
             Move::Simplify => tree.simplify(),
             Move::Complicate => tree.complicate(),
         }
+    }
+
+    /// Returns the changed value, unless there is none or the strategy panics for it.
+    pub(crate) fn next_value(self, tree: &mut InputTree<Value>) -> Option<Value> {
+        try_user_code(|| self.apply(tree).then(|| tree.current())).ok()?
     }
 }
 
@@ -85,19 +91,25 @@ impl AnyScenario {
         let recipes = self.protocol.recipes();
         *recipes.tables() = Tables::default();
 
-        let mut numbers = BTreeMap::<ClientId, u32>::new();
+        let mut sent = BTreeMap::<ClientId, (u32, Option<&Value>)>::new();
         for step in trace {
             let AnyAct::Input { client, input } = &step.act else { continue };
-            let number = numbers.entry(*client).or_default();
-            let mut seeds = (0..ATTEMPTS).map(|it| input_seed(streams, *client, *number, it));
+            let (number, last) = sent.entry(*client).or_default();
+            let may_be_retry = last.replace(input) == Some(input) && self.retries();
+            let attempts = if may_be_retry { 1 } else { ATTEMPTS };
+            let mut seeds = (0..attempts).map(|it| input_seed(streams, *client, *number, it));
             let gives_it = |seed: &u64| {
                 inputs.target(*seed).admits(step.node)
                     && inputs.tree(*client, *number, *seed).current() == *input
             };
-            // A retry is not found, and has its recipe already.
-            if let Some(seed) = seeds.find(gives_it) {
-                recipes.suggest(*client, input.clone(), &Recipe { seed, moves: Vec::new() });
-                *number += 1;
+            match seeds.find(gives_it) {
+                Some(seed) => {
+                    recipes.suggest(*client, input.clone(), &Recipe { seed, moves: Vec::new() });
+                    *number += 1;
+                }
+                None if may_be_retry => {}
+                // The strategy is not deterministic, or the input is from a prefix.
+                None => return,
             }
         }
     }
@@ -116,7 +128,8 @@ impl AnyScenario {
         }
 
         let (inputs, recipe) = (self.random_inputs()?, &key.2);
-        let result = (inputs.target(recipe.seed), recipe.tree(&inputs, client, number).current());
+        let value = try_user_code(|| recipe.tree(&inputs, client, number).current()).ok()?;
+        let result = (inputs.target(recipe.seed), value);
         recipes.suggest(client, result.1.clone(), recipe);
         recipes.tables().results.insert(key, result.clone());
         Some(result)

@@ -27,6 +27,7 @@ const SOURCES: &[&str] = &[
     "models/gallery/src/commit_point.rs",
     "src/protocol/state_view.rs",
     "tests/all/protocol/byzantine.rs",
+    "tests/support/src/protocols/mirror.rs",
     "tests/thorough/explore/from_stateright.rs",
     "tests/thorough/protocol/connections/sessions.rs",
     "tests/thorough/recovery/cuts/election.rs",

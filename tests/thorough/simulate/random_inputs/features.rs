@@ -8,11 +8,10 @@ use splitbrain::proptest::prelude::*;
 use splitbrain::simulate::SimulationConfig;
 use splitbrain::testing::{assert_fixed, assert_reproduces};
 use splitbrain::*;
-use tempfile::TempDir;
 use test_support::engine::require;
 use test_support::golden::{line_with, panic_message, pin, pin_panic};
 
-use super::{brief, inputs};
+use super::{brief, inputs, saved};
 
 const SERVER: NodeId = NodeId(0);
 const PROXY: NodeId = NodeId(1);
@@ -116,12 +115,6 @@ fn assert_is_smallest(mut requests: Vec<Request>) {
     let numbers = Vec::from_iter(requests.iter().map(|it| (it.number, it.amount)));
     assert_eq!(numbers, [(0, 0), (1, 700)]);
     assert_eq!(requests[0].client, requests[1].client);
-}
-
-fn saved<P: Saved>(checked: &testing::Checked<P>, invariant: &str) -> TempDir {
-    let folder = tempfile::tempdir().unwrap();
-    checked.assert_violates(invariant).save(&folder.path().join("bug.json")).unwrap();
-    folder
 }
 
 #[test]

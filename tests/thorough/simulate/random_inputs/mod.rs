@@ -1,14 +1,22 @@
 //! Inputs from a proptest strategy. `values` has bugs that need particular values, and `features` combines
-//! a strategy with the other features of a scenario.
+//! a strategy with the other features of a scenario. `limits` has the results that must not claim too much.
 
 mod features;
+mod limits;
 mod values;
 
 use splitbrain::testing::{CheckOptions, Checked};
 use splitbrain::{Act, Saved};
+use tempfile::TempDir;
 
 fn brief() -> CheckOptions {
     CheckOptions::new().budget(0.01)
+}
+
+fn saved<P: Saved>(checked: &Checked<P>, invariant: &str) -> TempDir {
+    let folder = tempfile::tempdir().unwrap();
+    checked.assert_violates(invariant).save(&folder.path().join("bug.json")).unwrap();
+    folder
 }
 
 /// Returns the inputs of a failure's trace.
