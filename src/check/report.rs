@@ -324,6 +324,12 @@ impl CheckState {
                 );
                 searched.facts.notes.push(Note::Other(note));
             }
+            // No search makes up for runs that have not tested the strategy's inputs.
+            for what in self.sampling.iter().flat_map(Sampling::unexercised) {
+                if !evidence.unreached.contains(&what) {
+                    evidence.unreached.push(what);
+                }
+            }
         }
 
         if explored.completed.is_none()

@@ -433,9 +433,16 @@ impl Sampling {
 
     /// Returns whether the runs with every property have exercised all else, such as their monitors.
     pub(super) fn is_exercised(&self) -> bool {
-        self.series[0].simulated().is_some_and(|Simulation { goals, evidence, .. }| {
-            evidence.unreached.iter().all(|name| goals.iter().any(|(goal, _)| goal == name))
-        })
+        self.series[0].simulated().is_some() && self.unexercised().is_empty()
+    }
+
+    /// Returns what the runs with every property have not reached, apart from goals.
+    pub(super) fn unexercised(&self) -> Vec<String> {
+        let Some(Simulation { goals, evidence, .. }) = self.series[0].simulated() else {
+            return Vec::new();
+        };
+        let is_goal = |name: &String| goals.iter().any(|(goal, _)| goal == name);
+        evidence.unreached.iter().filter(|name| !is_goal(name)).cloned().collect()
     }
 
     fn truncated_runs(&self) -> u64 {

@@ -118,7 +118,11 @@ impl fmt::Display for Assumption {
                 write!(f, "{clients} with {} in all", pluralize(*inputs, "input"))
             }
             Self::SampledInputs { inputs } => {
-                write!(f, "only these inputs of the strategy: {}", inputs.join(", "))
+                write!(
+                    f,
+                    "the search takes only these inputs from the strategy: {}",
+                    inputs.join(", ")
+                )
             }
             Self::RandomInputs { clients } => {
                 write!(f, "up to {} with random inputs", pluralize(*clients, "client"))

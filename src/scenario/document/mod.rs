@@ -121,7 +121,7 @@ pub fn hosted_documents<H: DocumentHost>(
 ) -> Scenario<Documents<H>> {
     let mut convergence = Invariant::nodes(
         "strong-convergence",
-        "Copies that have heard of the same edits show the same.",
+        "Replicas that have received the same edits have the same view.",
         |_, nodes| converge::<H>(nodes),
     );
     let reader = NodeId::at(edits.len());
@@ -133,7 +133,7 @@ pub fn hosted_documents<H: DocumentHost>(
             None => Ok(()),
         }
     })));
-    let in_step = Goal::nodes("in-step", "All copies have heard of the same edits.", |_, nodes| {
+    let in_step = Goal::nodes("in-step", "All replicas have the same edits.", |_, nodes| {
         let applied = &H::view(&nodes[0].state).heard;
         !applied.is_empty() && nodes.iter().all(|node| H::view(&node.state).heard == *applied)
     });

@@ -17,7 +17,8 @@ enum Server {
     /// Its invariant allows only inputs below this.
     Limited(u32),
     AcceptsATenth,
-    AcceptsNothing,
+    /// It accepts no input of its strategy.
+    AcceptsLarge,
     AcceptsOne,
     /// Each client sends one input. With the flag, the invariant allows only two clients.
     OneEach(bool),
@@ -51,7 +52,7 @@ impl Protocol for Server {
     fn accepts(&self, _: NodeId, accepted: &Vec<u32>, input: &u32) -> bool {
         match self {
             Server::AcceptsATenth => input % 10 == 9,
-            Server::AcceptsNothing => false,
+            Server::AcceptsLarge => *input >= 1_000,
             Server::AcceptsOne => accepted.is_empty(),
             _ => true,
         }
@@ -100,10 +101,14 @@ fn a_client_samples_until_its_input_is_accepted() {
 
 #[test]
 fn a_check_without_an_accepted_input_is_vacuous_and_no_fix() {
-    assert_is_vacuous(&scenario(Server::AcceptsNothing));
+    assert_is_vacuous(&scenario(Server::AcceptsLarge));
+    let scripted = scenario(Server::AcceptsLarge).client([(To::Any, 1_000)]);
+    scripted.explore().assert_holds();
+    assert_is_vacuous(&scripted);
+
     let folder = saved(&scenario(Server::Limited(1)).explore(), "valid");
     assert_fixed(&folder, &[scenario(Server::Limited(1_000))]);
-    let objection = panic_message(|| assert_fixed(&folder, &[scenario(Server::AcceptsNothing)]));
+    let objection = panic_message(|| assert_fixed(&folder, &[scenario(Server::AcceptsLarge)]));
     assert!(objection.contains("vacuous"), "{objection}");
 }
 
