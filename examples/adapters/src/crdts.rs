@@ -1,5 +1,5 @@
 //! An adapter for [crdts](https://docs.rs/crdts) 7.3.2: a map of registers, whose replicas exchange
-//! and merge their whole state.
+//! and merge their whole state. After a removal, merging an older state can restore an overwritten value.
 
 use std::collections::BTreeSet;
 
@@ -59,9 +59,9 @@ pub fn scenario() -> Scenario<Documents<Replica>> {
 }
 
 #[test]
-fn replicas_converge() {
+fn only_random_edits_show_that_replicas_diverge() {
     scenario().explore().assert_holds();
-    scenario().simulate(1_000, 1).assert_holds();
+    scenario().simulate(1_000, 1).assert_violates("strong-convergence");
 }
 
 /// The catalog entry.

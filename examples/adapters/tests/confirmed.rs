@@ -113,3 +113,24 @@ fn equal_dson_arrays_have_different_first_elements() {
     // The order of a hash map decides, so they differ in about half of the attempts.
     assert!((0..100).any(|_| differ()));
 }
+
+#[test]
+fn a_crdts_map_restores_an_overwritten_value() {
+    use crdts::{CmRDT, CvRDT, MVReg, Map};
+    type Registers = Map<u8, MVReg<u8, u8>, u8>;
+
+    let write = |map: &mut Registers, me, value| {
+        let context = map.read_ctx().derive_add_ctx(me);
+        map.apply(map.update(0, context, |register, context| register.write(value, context)));
+        map.clone()
+    };
+    let mut removed = write(&mut Map::new(), 0, 0);
+    removed.apply(removed.rm(0, removed.get(&0).derive_rm_ctx()));
+
+    let mut writer = removed.clone();
+    let [older, newer] = [1, 2].map(|value| write(&mut writer, 1, value));
+    removed.merge(newer);
+    removed.merge(older);
+    let values = |map: &Registers| map.get(&0).val.expect("the key").read().val.len();
+    assert_eq!((values(&writer), values(&removed)), (1, 2));
+}
