@@ -7,7 +7,7 @@ use rand_chacha::ChaCha8Rng;
 use crate::protocol::Span;
 use crate::protocol::activity::Activity;
 use crate::protocol::pacing::Pacing;
-use crate::util::random::below;
+use crate::util::random::{below, mix};
 
 /// The result of one call of [`Outbox::choose`](crate::Outbox::choose).
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -53,6 +53,8 @@ pub struct Choices {
     pub(crate) pacing: Option<Box<Pacing>>,
     /// The choices last marked as a fault, until the shrinker takes them.
     pub(crate) fault: Option<Range<usize>>,
+    /// The seeds of the sealed machines that the handler has created.
+    seeds: Vec<u64>,
 }
 
 impl Default for Choices {
@@ -77,6 +79,7 @@ impl Choices {
             activities: None,
             pacing: None,
             fault: None,
+            seeds: Vec::new(),
         }
     }
 
@@ -86,6 +89,7 @@ impl Choices {
         self.clock = clock;
         self.read_clock = false;
         self.recorded.clear();
+        self.seeds.clear();
     }
 
     /// See [`Outbox::choose`](crate::Outbox::choose).
@@ -159,6 +163,18 @@ impl Choices {
         };
         self.recorded.push(Choice { taken, of: 0 });
         taken
+    }
+
+    /// Returns the number of earlier calls in this handler, and a seed that none of them has returned.
+    /// That is `wanted` if possible.
+    #[doc(hidden)]
+    pub fn claim_seed(&mut self, wanted: u64) -> (usize, u64) {
+        let mut seed = wanted;
+        while self.seeds.contains(&seed) {
+            seed = mix(seed, 0);
+        }
+        self.seeds.push(seed);
+        (self.seeds.len() - 1, seed)
     }
 
     /// Marks the last `count` choices as a fault, which the shrinker may replace with a single 0.

@@ -33,18 +33,30 @@ impl Incarnation {
         IS_USED.store(true, Relaxed);
         NEXT.get().unwrap_or_default()
     }
+
+    /// Lets a restart that is searching the old state find this life. Otherwise it does nothing.
+    #[doc(hidden)]
+    pub fn announce(&self) {
+        if IS_VISITING.get() {
+            let Incarnation { number, clock } = NEXT.get().unwrap_or_default();
+            let (number, clock) = (number.max(self.number + 1), clock.max(self.clock));
+            NEXT.set(Some(Incarnation { number, clock }));
+        }
+    }
 }
 
 /// A restart in progress, until it is dropped.
 pub(crate) struct Restarting(Option<Incarnation>);
 
 impl Restarting {
-    pub(crate) fn after(old: &impl Ord) -> Option<Restarting> {
+    pub(crate) fn after(old: &(impl Ord + Clone)) -> Option<Restarting> {
         IS_USED.load(Relaxed).then(|| {
             let restarting = Restarting(NEXT.take());
             // Unlike equality and hashes, an ordering has no shortcut, so this visits every field.
             IS_VISITING.set(true);
             let _ = old.cmp(old);
+            // `Keyed` compares only its key, but clones its value.
+            drop(old.clone());
             IS_VISITING.set(false);
             restarting
         })
@@ -74,11 +86,7 @@ impl PartialOrd for Incarnation {
 
 impl Ord for Incarnation {
     fn cmp(&self, other: &Self) -> Ordering {
-        if IS_VISITING.get() {
-            let Incarnation { number, clock } = NEXT.get().unwrap_or_default();
-            let (number, clock) = (number.max(self.number + 1), clock.max(self.clock));
-            NEXT.set(Some(Incarnation { number, clock }));
-        }
+        self.announce();
         self.number.cmp(&other.number)
     }
 }

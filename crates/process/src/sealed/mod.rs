@@ -62,9 +62,12 @@
 //! Each machine has its own thread-local variables. While one of its methods runs, libc's `getrandom`,
 //! `clock_gettime`, `gettimeofday` and `time` are simulated. The handlers of the adapter are not sealed.
 //!
-//! - **Entropy** differs between nodes, restarts and simulated runs. A search tries one seed for each
-//!   life of a node, and says so.
+//! - **Entropy** differs between nodes, restarts, simulated runs and the machines that one handler creates.
+//!   A search tries one seed for each, and says so.
 //! - **The clock** moves only when the adapter advances it. A restart does not set it back.
+//!
+//! A restart learns of earlier lives from the machines in the old state. So keep a machine there even after
+//! it has shut down. Otherwise the next life repeats the clock, and in a search the entropy, of the first.
 //!
 //! Global variables, addresses, thread IDs, spawned threads and `/dev/urandom` are not sealed. If they
 //! affect behaviour, the check reports a violation of `deterministic`. That includes:
@@ -134,6 +137,8 @@ pub trait Machine: Sized + 'static {
 /// Makes a [`Machine`] deterministic, cloneable and comparable; see the [module](self).
 pub struct Sealed<M: Machine> {
     incarnation: Incarnation,
+    /// Its place among the machines of the handler that created it, or created the one that it renews.
+    sibling: usize,
     machine: Replayed<Hosted<M>>,
 }
 
@@ -141,7 +146,7 @@ impl<M: Machine> Sealed<M> {
     /// Creates a machine. Call it in [`Protocol::start`] or [`Protocol::restart`]. In other handlers, it
     /// has the clock, and in a search the entropy, of the node's first machine; see [`renew`](Self::renew).
     pub fn new<P: Protocol>(start: M::Start, out: &mut Outbox<P>) -> Sealed<M> {
-        Sealed::create(Incarnation::current(), start, out)
+        Sealed::create(Incarnation::current(), None, start, out)
     }
 
     /// Replaces the machine without a restart, for example for a new connection. The new one has other
@@ -149,15 +154,15 @@ impl<M: Machine> Sealed<M> {
     pub fn renew<P: Protocol>(&mut self, start: M::Start, out: &mut Outbox<P>) {
         let mut next = self.incarnation;
         next.number += 1;
-        *self = Sealed::create(next, start, out);
+        *self = Sealed::create(next, Some(self.sibling), start, out);
     }
 
     fn create<P: Protocol>(
         mut incarnation: Incarnation,
+        renewed_sibling: Option<usize>,
         start: M::Start,
         out: &mut Outbox<P>,
     ) -> Self {
-        // This distinguishes the machines that one handler creates.
         let position = out.choices().taken().len() as u64;
         let sample = out.sample(SEEDS);
         if incarnation.number > 0 {
@@ -165,13 +170,20 @@ impl<M: Machine> Sealed<M> {
         }
 
         let life = u64::from(out.me().0) << u32::BITS | u64::from(incarnation.number);
-        let seed = Random::from_seeds([life, position, sample.into()]).next();
+        let mut seed = Random::from_seeds([life, position, sample.into()]).next();
+
+        // A search samples only 0, so machines that are created or renewed alike would get one seed.
+        if let (0, Some(sibling @ 1..)) = (sample, renewed_sibling) {
+            seed = Random::from_seeds([seed, sibling as u64, 0]).next();
+        }
+        let (index, seed) = out.choices().claim_seed(seed);
+
         let mut machine = Replayed::new(Origin { start: Arc::new(start), seed, incarnation });
         if incarnation.number > 0 {
             // Without a key, this event distinguishes machines that have started at different times.
             machine.step(Call::SetClock(incarnation.clock));
         }
-        Sealed { incarnation, machine }
+        Sealed { incarnation, sibling: renewed_sibling.unwrap_or(index), machine }
     }
 
     /// Handles and records an event.
@@ -223,7 +235,8 @@ impl<M: Machine<View: AsReplica>> AsReplica for Sealed<M> {
 
 impl<M: Machine> Clone for Sealed<M> {
     fn clone(&self) -> Self {
-        Sealed { incarnation: self.incarnation, machine: self.machine.clone() }
+        self.incarnation.announce();
+        Sealed { machine: self.machine.clone(), ..*self }
     }
 }
 

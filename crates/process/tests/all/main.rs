@@ -6,6 +6,7 @@ mod boundary;
 mod default_check;
 mod determinism;
 mod documents;
+mod entropy;
 mod environment;
 mod executables;
 mod failures;

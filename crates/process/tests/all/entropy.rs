@@ -1,0 +1,72 @@
+//! Sealed machines have different entropy, however a state holds them.
+
+#![allow(clippy::disallowed_types, reason = "this type must become deterministic")]
+
+use std::collections::BTreeSet;
+use std::hash::{BuildHasher, RandomState};
+
+use splitbrain::adapters::Keyed;
+use splitbrain::*;
+use splitbrain_process::sealed::{Machine, Sealed};
+use test_support::engine::require;
+
+/// It has a random ID.
+struct Session(u64);
+
+impl Machine for Session {
+    type Start = ();
+    type Event = ();
+    type Answer = ();
+    type View = u64;
+
+    fn start((): &()) -> Session {
+        Session(RandomState::new().hash_one(0))
+    }
+    fn step(&mut self, (): &()) {}
+    fn view(&self) -> u64 {
+        self.0
+    }
+}
+
+/// A node with this many sessions. An input renews one of them.
+#[data(Saved)]
+struct Host(usize);
+
+impl Protocol for Host {
+    type State = Keyed<Vec<Sealed<Session>>>;
+    type Message = Nothing;
+    type Timer = Nothing;
+    type Input = usize;
+    type Event = u64;
+
+    fn start(&self, out: &mut Outbox<Self>) -> Self::State {
+        let sessions = Vec::from_iter((0..self.0).map(|_| Sealed::<Session>::new((), out)));
+        sessions.iter().for_each(|session| out.emit(*session.view()));
+        Keyed::new(sessions)
+    }
+    fn on_message(&self, _: &mut Self::State, _: NodeId, _: Nothing, _: &mut Outbox<Self>) {}
+    fn on_input(&self, sessions: &mut Self::State, index: usize, out: &mut Outbox<Self>) {
+        sessions[index].renew((), out);
+        out.emit(*sessions[index].view());
+    }
+}
+
+fn assert_ids_are_new(scenario: Scenario<Host>) {
+    let new = Invariant::<Host>::history("new", "No ID repeats.", BTreeSet::new(), |ids, seen| {
+        let Observed::Event { event, .. } = seen else { return Ok(()) };
+        require(ids.insert(**event), "an ID repeats")
+    });
+    scenario.invariant(new).explore().assert_holds();
+}
+
+#[test]
+fn the_machines_of_one_handler_differ_and_so_do_their_successors() {
+    let renewals = [0, 1, 2, 1].map(|index| (To::Any, index));
+    assert_ids_are_new(Scenario::new("host", Host(3), 2).client(renewals));
+}
+
+#[test]
+fn a_restart_finds_the_machine_inside_keyed() {
+    let faults = Faults { crashes: 2, restarts: 2, wipes: 1, ..Faults::NONE };
+    assert_ids_are_new(Scenario::new("host", Host(1), 1).faults(faults));
+}
