@@ -46,7 +46,6 @@ use crate::protocol::adapters::usage::AdapterUse;
 /// A message is saved as its key. On replay, the key selects the equal message that a node has
 /// sent; if there is none, the replay reports it. No node sends inputs or timers, so those must be
 /// types of your own.
-#[derive(Clone)]
 pub struct Keyed<T> {
     /// `None` if it was read from a file, so that only the key is known.
     value: Option<T>,
@@ -56,6 +55,8 @@ pub struct Keyed<T> {
     without: &'static [&'static str],
     /// Orders values with equal keys. One from a file equals them all.
     tie_break: Option<fn(&T, &T) -> Ordering>,
+    /// What a verdict assumes about the key, unless that is exact.
+    assumption: Option<AdapterUse>,
 }
 
 impl<T: Debug> Keyed<T> {
@@ -67,8 +68,8 @@ impl<T: Debug> Keyed<T> {
     /// Wraps a value whose key is its `Debug` output without the named fields, at any depth. Use it
     /// to omit metrics, caches and other fields that do not affect behaviour.
     pub fn without(value: T, fields: &'static [&'static str]) -> Keyed<T> {
-        AdapterUse::DebugKey.record();
-        Keyed { without: fields, ..Keyed::of(Some(value), |value| format!("{value:?}")) }
+        let keyed = Keyed::of(Some(value), |value| format!("{value:?}"));
+        Keyed { without: fields, ..keyed }.assuming(Some(AdapterUse::DebugKey))
     }
 
     /// Wraps a value whose `Debug` output identifies it within one run, which is enough for a file.
@@ -81,12 +82,25 @@ impl<T: Debug> Keyed<T> {
 impl<T> Keyed<T> {
     /// Wraps a value whose key `key_fn` computes. The key may omit whatever does not affect behaviour.
     pub fn by(value: T, key_fn: fn(&T) -> String) -> Keyed<T> {
-        AdapterUse::CustomKey.record();
-        Keyed::of(Some(value), key_fn)
+        Keyed::of(Some(value), key_fn).assuming(Some(AdapterUse::CustomKey))
+    }
+
+    fn assuming(self, assumption: Option<AdapterUse>) -> Keyed<T> {
+        if let Some(assumption) = assumption {
+            assumption.record();
+        }
+        Keyed { assumption, ..self }
     }
 
     fn of(value: Option<T>, key_fn: fn(&T) -> String) -> Keyed<T> {
-        Keyed { value, key: OnceLock::new(), key_fn, without: &[], tie_break: None }
+        Keyed {
+            value,
+            key: OnceLock::new(),
+            key_fn,
+            without: &[],
+            tie_break: None,
+            assumption: None,
+        }
     }
 
     fn break_tie(&self, other: &Self) -> Ordering {
@@ -184,6 +198,14 @@ fn is_character(text: &str) -> bool {
 
 const KEY_ONLY: &str = "of a value that was read from a file, only its key is known: \
                        only messages can be `Keyed` in files, not inputs or timers";
+
+impl<T: Clone> Clone for Keyed<T> {
+    fn clone(&self) -> Self {
+        // A handler may copy a value that was created outside the check.
+        Keyed { value: self.value.clone(), key: self.key.clone(), ..*self }
+            .assuming(self.assumption)
+    }
+}
 
 impl<T> Deref for Keyed<T> {
     type Target = T;

@@ -6,4 +6,5 @@ mod known;
 mod machines;
 mod packets;
 mod random;
+mod templates;
 mod unreplayable;
