@@ -4,6 +4,7 @@
 //! - `ids`: the ids of nodes and clients.
 //! - `node`: a node's state and timers; the only module that calls handlers.
 //! - `panic_site`, `watchdog`: handlers that panic, never return or fill the memory.
+//! - `hidden_panics`: prints those that abort the process.
 //! - `random_inputs`: a proptest strategy for the inputs.
 //! - `raw`: a node without an engine, for unit tests.
 //! - `choices`, `time`, `disk`: nondeterminism, virtual time and storage.
@@ -27,6 +28,7 @@ pub(crate) mod connections;
 pub(crate) mod cuts;
 pub(crate) mod disk;
 mod embed;
+mod hidden_panics;
 mod ids;
 mod inner_node;
 pub(crate) mod label;

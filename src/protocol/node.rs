@@ -14,6 +14,7 @@ use splitbrain_invariants::interrupt;
 use crate::protocol::adapters::incarnation::Restarting;
 use crate::protocol::adapters::usage::Usage;
 use crate::protocol::connections::Outage;
+use crate::protocol::hidden_panics::{self, Outcome};
 use crate::protocol::panic_site::{self, message_of};
 use crate::protocol::watchdog::{Call, Cause};
 use crate::protocol::{Delay, NodeId, Outbox, Protocol};
@@ -507,6 +508,9 @@ fn silence_panics() {
             if !IN_USER_CODE.get() || PRINTS_PANICS.get() {
                 return default_hook(info);
             }
+            if hidden_panics::hide(info) == Outcome::Aborts {
+                return hidden_panics::print();
+            }
             panic_site::record(info);
             PANICKED_AT.set(
                 info.location().map(|location| (location.file().to_string(), location.line())),
@@ -521,5 +525,6 @@ fn user_panic_or_resume(payload: Box<dyn Any + Send>, outer: bool) -> Panicked {
     if !IN_USER_CODE.replace(outer) || interrupt::is_interrupt(&*payload) {
         panic::resume_unwind(payload);
     }
+    hidden_panics::forget();
     Panicked(message_of(&*payload).to_string())
 }

@@ -1,5 +1,6 @@
 //! What a node can do, and the wrappers of protocols.
 
+mod aborts;
 mod adapters;
 mod connections;
 mod disks;
