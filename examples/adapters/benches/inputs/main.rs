@@ -74,13 +74,14 @@ fn proptest(bug: Bug, seed: u64, shrinks: bool) -> Trace {
     let config = Config {
         cases: RUNS,
         rng_seed: RngSeed::Fixed(seed),
-        // The default scales with the cases, and is then as good as unlimited.
         max_shrink_iters: if shrinks { Config::default().max_shrink_iters } else { 0 },
         failure_persistence: None,
         ..Config::default()
     };
     let strategy = Steps::sequential_strategy(1..100);
     let result = TestRunner::new(config.clone()).run(&strategy, |(_, steps, seen)| {
+        // Without shrinking, nothing would reset its count of steps.
+        let seen = if shrinks { seen } else { None };
         Cluster::test_sequential(config.clone(), Some(bug), steps, seen);
         Ok(())
     });
