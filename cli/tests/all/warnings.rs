@@ -50,7 +50,8 @@ fn short_checks_need_a_flag_and_only_denied_warnings_change_the_exit_code() {
 
 #[test]
 fn the_trace_of_a_warning_is_saved_apart_and_replays() {
-    for flaw in [Flaw::ForgetsIds, Flaw::ReusesIds, Flaw::NeverRetries] {
+    // `check` repeats scripts here, so `ReusesIds` is a failure.
+    for flaw in [Flaw::ForgetsIds, Flaw::NeverRetries] {
         let dir = tempfile::tempdir().unwrap();
         let arguments = "check counter --runs 20 --short-checks --save DIR";
         let (code, out, err) = run(dir.path(), flaw, arguments);

@@ -262,7 +262,9 @@ impl<P: Saved> Case<P> {
 
         let (folder, scenarios) = (tempfile::tempdir().unwrap(), [narrow]);
         let traces = checked.warnings().iter().filter_map(|it| it.save(&folder).unwrap());
-        traces.last()?;
+        if traces.count() == 0 {
+            return None;
+        }
         assert_reproduces(&folder, &scenarios);
         let effort = Recheck::default().states(5_000).runs(5).accept_sample();
         assert!(!passes(|| assert_fixed_with(&folder, &scenarios, effort)), "the bug passes");

@@ -1,6 +1,7 @@
 //! Payments with an outbox. The shop retries a payment until the API accepts it. The API stores it with
 //! an outbox row. A relay publishes the rows to a worker, which charges the provider with the same key.
 
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
 use splitbrain::testing::WarningKind;
@@ -99,8 +100,8 @@ impl Protocol for Payments {
     fn on_message(&self, s: &mut State, from: NodeId, msg: Message, out: &mut Outbox<Self>) {
         match msg {
             Message::Pay(key) => {
-                if !s.payments.contains_key(&key) {
-                    s.payments.insert(key, Status::Pending);
+                if let Entry::Vacant(payment) = s.payments.entry(key) {
+                    payment.insert(Status::Pending);
                     s.outbox.insert(key);
                     out.set_timer(Timer::Relay, 500.ms());
                 }
@@ -116,10 +117,7 @@ impl Protocol for Payments {
                 }
             }
             Message::Charge(key) => {
-                if !s.outcomes.contains_key(&key) {
-                    let ok = out.choose(2) == 0;
-                    s.outcomes.insert(key, ok);
-                }
+                s.outcomes.entry(key).or_insert_with(|| out.choose(2) == 0);
                 out.send(from, Message::Charged(key, s.outcomes[&key]));
             }
             Message::Charged(key, ok) => {
