@@ -106,6 +106,10 @@ fn cargo_commands_name_existing_targets() {
         for command in text.split("cargo ").skip(1) {
             let command = command.split(['`', '"', '\n']).next().expect("a first part");
             let args: Vec<&str> = command.split(" -- ").next().expect("one").split(' ').collect();
+            // Those targets belong to another workspace.
+            if args.contains(&"examples/adapters/Cargo.toml") {
+                continue;
+            }
             for pair in args.windows(2) {
                 let reference = (pair[0].to_string(), pair[1].to_string());
                 let names_target = ["-p", "--test", "--example", "--bench"].contains(&pair[0]);
