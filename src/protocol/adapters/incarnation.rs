@@ -61,6 +61,11 @@ impl Restarting {
             restarting
         })
     }
+
+    /// Returns whether this thread is searching an old state for incarnations.
+    pub(crate) fn is_visiting() -> bool {
+        IS_VISITING.get()
+    }
 }
 
 impl Drop for Restarting {

@@ -68,6 +68,7 @@
 //!
 //! A restart learns of earlier lives from the machines in the old state. So keep a machine there even after
 //! it has shut down. Otherwise the next life repeats the clock, and in a search the entropy, of the first.
+//! Inside `Keyed`, a machine is found only if it is not behind an `Arc`.
 //!
 //! Global variables, addresses, thread IDs, spawned threads and `/dev/urandom` are not sealed. If they
 //! affect behaviour, the check reports a violation of `deterministic`. That includes:

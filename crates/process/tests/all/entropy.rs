@@ -51,22 +51,24 @@ impl Protocol for Host {
     }
 }
 
-fn assert_ids_are_new(scenario: Scenario<Host>) {
+fn with_new_ids(scenario: Scenario<Host>) -> Scenario<Host> {
     let new = Invariant::<Host>::history("new", "No ID repeats.", BTreeSet::new(), |ids, seen| {
         let Observed::Event { event, .. } = seen else { return Ok(()) };
         require(ids.insert(**event), "an ID repeats")
     });
-    scenario.invariant(new).explore().assert_holds();
+    scenario.invariant(new)
 }
 
 #[test]
 fn the_machines_of_one_handler_differ_and_so_do_their_successors() {
     let renewals = [0, 1, 2, 1].map(|index| (To::Any, index));
-    assert_ids_are_new(Scenario::new("host", Host(3), 2).client(renewals));
+    with_new_ids(Scenario::new("host", Host(3), 2).client(renewals)).explore().assert_holds();
 }
 
 #[test]
 fn a_restart_finds_the_machine_inside_keyed() {
     let faults = Faults { crashes: 2, restarts: 2, wipes: 1, ..Faults::NONE };
-    assert_ids_are_new(Scenario::new("host", Host(1), 1).faults(faults));
+    let scenario = with_new_ids(Scenario::new("host", Host(1), 1).faults(faults));
+    scenario.explore().assert_holds();
+    scenario.with_tcp(0).explore().assert_holds();
 }
