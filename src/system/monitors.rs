@@ -1,9 +1,12 @@
 //! Passes steps and events to the monitors of history invariants, and to goals.
 
+use std::any::Any;
+
 use crate::protocol::node::try_user_code;
 use crate::protocol::{Act, Node, NodeId, Outbox, Panicked, Protocol, Step};
 use crate::scenario::MonitorState;
 use crate::scenario::invariant::{Goal, GoalCondition, Observed, panic_as_violation};
+use crate::system::untyped::AnyProtocol;
 
 /// What was observed during a step, apart from the resulting state.
 #[derive(Clone, Debug, Default)]
@@ -84,9 +87,18 @@ impl<'a, P: Protocol> Dispatcher<'a, P> {
         if !self.catches_panics {
             return self.observe_from(0, observed);
         }
-        let mut first = 0;
-        while let Err(panicked) = try_user_code(|| self.observe_from(first, observed)) {
-            first = self.attribute_panic(&panicked) + 1;
+
+        let protocol: &dyn Any = self.protocol;
+        let mut observe_all = || {
+            let mut first = 0;
+            while let Err(panicked) = try_user_code(|| self.observe_from(first, observed)) {
+                first = self.attribute_panic(&panicked) + 1;
+            }
+        };
+        // A search also compares monitors, so a verdict must name their keys.
+        match protocol.downcast_ref::<AnyProtocol>() {
+            Some(protocol) => protocol.recording_keys(&mut observe_all),
+            None => observe_all(),
         }
     }
 

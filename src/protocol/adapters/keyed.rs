@@ -217,6 +217,9 @@ impl<T> Deref for Keyed<T> {
 
 impl<T> DerefMut for Keyed<T> {
     fn deref_mut(&mut self) -> &mut T {
+        if let Some(assumption) = self.assumption {
+            assumption.record();
+        }
         self.key = OnceLock::new();
         self.value.as_mut().expect(KEY_ONLY)
     }

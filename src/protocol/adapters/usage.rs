@@ -52,6 +52,11 @@ impl Usage {
         RECORDED.set(Usage(RECORDED.get().0 | self.0));
     }
 
+    /// Returns only the uses of `Keyed`.
+    pub(crate) fn keys(self) -> Usage {
+        Usage(self.0 & (1 << AdapterUse::DebugKey as u8 | 1 << AdapterUse::CustomKey as u8))
+    }
+
     /// Returns whether there is a replayed or a sealed machine.
     pub(crate) fn has_machine(self) -> bool {
         self.has(AdapterUse::History) || self.has(AdapterUse::MachineKey)
@@ -70,11 +75,15 @@ impl SharedUsage {
     pub(crate) fn observe<T>(&self, handler: impl FnOnce() -> T) -> T {
         let mut usage = Usage::default();
         let result = usage.observe(handler);
+        self.add(usage);
+        result
+    }
+
+    pub(crate) fn add(&self, usage: Usage) {
         // Threads that only read can share a cache line.
         if usage.0 & !self.get().0 != 0 {
             self.0.fetch_or(usage.0, Relaxed);
         }
-        result
     }
 
     pub(crate) fn get(&self) -> Usage {

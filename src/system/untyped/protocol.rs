@@ -104,6 +104,13 @@ impl AnyProtocol {
         self.1.usage.observe(|| self.0.handle(node, occurrence, out));
     }
 
+    /// Runs monitors, and adds the keys that they use to the [`usage`](Self::usage).
+    pub(crate) fn recording_keys(&self, monitors: &mut dyn FnMut()) {
+        let mut usage = Usage::default();
+        usage.observe(monitors);
+        self.1.usage.add(usage.keys());
+    }
+
     /// Returns the wrappers that its handlers have used in searches and replays.
     pub(crate) fn usage(&self) -> Usage {
         self.1.usage.get()

@@ -3,6 +3,7 @@
 use splitbrain::adapters::Keyed;
 use splitbrain::report::Note;
 use splitbrain::*;
+use test_support::protocols::counter::{Counter, scenario};
 
 /// Its nodes start as copies of this value.
 #[data(Saved)]
@@ -36,4 +37,15 @@ fn a_pass_names_the_key_of_a_cloned_template() {
         matches!(&custom[..], [Note::StateKey(why)] if why.contains("Keyed::by")),
         "{custom:?}"
     );
+}
+
+#[test]
+fn a_pass_names_the_key_of_a_monitor() {
+    let initial = Keyed::by(0_u8, |_| String::new());
+    let counts = Invariant::<Counter>::history("counts", "", initial, |count, _| {
+        **count += 1;
+        Ok(())
+    });
+    let caveats = scenario(None).invariant(counts).explore().facts().caveats.clone();
+    assert!(caveats.iter().any(|note| matches!(note, Note::StateKey(_))), "{caveats:?}");
 }
