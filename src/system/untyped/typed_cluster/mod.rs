@@ -1,0 +1,187 @@
+//! The typed implementation of a simulated cluster. It holds the values that a run refers to by
+//! number.
+//!
+//! `interface` implements what the simulator calls, `steps` applies and records a step, and `slots` stores
+//! the messages in flight.
+
+mod interface;
+mod slots;
+mod steps;
+
+use std::sync::{Arc, Mutex, PoisonError};
+
+use crate::protocol::node::Knockout;
+use crate::protocol::{Act, Chooser, ClientId, NodeId, Outbox, Protocol, Span, Step, World};
+use crate::scenario::audit::RunAudit;
+use crate::scenario::invariant::Goal;
+use crate::scenario::{MonitorState, Scenario};
+use crate::system::checks::Checks;
+use crate::system::refinement::simulation::RunRefinement;
+use crate::system::search_state::initial_monitors;
+use crate::system::untyped::AnyScenario;
+use crate::system::untyped::numbered_cluster::{Cluster, ClusterFactory, Listener, RecordLevel};
+use crate::system::untyped::timer_ids::{TimerIds, TimerLog, TimerUse};
+use crate::system::{CheckScope, Observations, UnchangedMonitors};
+use crate::util::lists::map_vec;
+use crate::util::random::{Purpose, stream};
+
+use slots::Slots;
+
+/// Creates the clusters of a typed scenario.
+pub(super) struct TypedClusterFactory<P: Protocol> {
+    scenario: Scenario<P>,
+    knockout: Option<Knockout>,
+    timer_log: Mutex<TimerLog<P::Timer>>,
+}
+
+impl<P: Protocol> TypedClusterFactory<P> {
+    pub(super) fn new(scenario: Scenario<P>, knockout: Option<Knockout>) -> Self {
+        TypedClusterFactory { scenario, knockout, timer_log: Mutex::new(TimerLog::new()) }
+    }
+}
+
+impl<P: Protocol> ClusterFactory for TypedClusterFactory<P> {
+    fn create<'a>(
+        &'a self,
+        streams: (u64, u64),
+        only: Option<&'a str>,
+        level: RecordLevel,
+        listener: Option<&'a mut dyn Listener>,
+    ) -> Box<dyn Cluster + 'a> {
+        Box::new(TypedCluster::new(self, streams, only, level, listener))
+    }
+
+    fn timer_use(&self) -> TimerUse {
+        self.timer_log.lock().unwrap_or_else(PoisonError::into_inner).used.clone()
+    }
+}
+
+/// A running cluster.
+struct TypedCluster<'a, P: Protocol> {
+    scenario: &'a Scenario<P>,
+    only: Option<&'a str>,
+    /// The nodes. The mailboxes are filled only if the scenario inspects them.
+    world: World<P>,
+    tracks_mailboxes: bool,
+    has_constraint: bool,
+    out: Outbox<P>,
+    messages: Slots<P::Message>,
+    /// By node.
+    timers: Vec<TimerIds<P::Timer>>,
+    /// Set if the timers are those of a model.
+    timer_log: Option<&'a Mutex<TimerLog<P::Timer>>>,
+    /// The last client request.
+    input: Option<P::Input>,
+    /// The scenario's goals, followed by its progress goal.
+    goals: Vec<Goal<P>>,
+    audit: Option<Box<dyn RunAudit<P>>>,
+    /// The audit's inputs that are still to be given, last first.
+    audit_inputs: Vec<(NodeId, P::Input)>,
+    monitors: Vec<MonitorState<P>>,
+    unchanged: UnchangedMonitors<P>,
+    checks: Checks<'a, P>,
+    refinement: Option<Box<RunRefinement<'a, P>>>,
+    observations: Observations,
+    /// Whether monitors may have observed something since the last check.
+    observed: bool,
+    /// Whether every invariant has held so far, including those that `only` excludes.
+    all_hold: bool,
+    /// What the last check covered.
+    scope: CheckScope,
+    /// Whether the clocks of other nodes have advanced since the last check.
+    clocks_advanced: bool,
+    /// The node of the current step, and its clock before the step. `act` holds the action if it is
+    /// recorded or observed.
+    current: Option<(NodeId, Option<u64>)>,
+    act: Option<Act<P>>,
+    level: RecordLevel,
+    step_count: u64,
+    journal: Vec<Step<P>>,
+    answers: Vec<(usize, ClientId)>,
+    times: Vec<Span>,
+    listener: Option<&'a mut dyn Listener>,
+}
+
+impl<'a, P: Protocol> TypedCluster<'a, P> {
+    fn new(
+        TypedClusterFactory { scenario, knockout, timer_log }: &'a TypedClusterFactory<P>,
+        (seed, run): (u64, u64),
+        only: Option<&'a str>,
+        level: RecordLevel,
+        listener: Option<&'a mut dyn Listener>,
+    ) -> Self {
+        let mut goals = scenario.goals.clone();
+        let mut audit = None;
+        if let Some(progress) = &scenario.storm.progress {
+            audit = progress.audit.map(|start| start(&scenario.protocol));
+            goals.push(progress.clone());
+        }
+        let mut out = Outbox::new(scenario.nodes);
+        out.choices.chooser = Chooser::Random(Box::new(stream(seed, run, Purpose::Choices)));
+        out.choices.now = Some(0);
+        // The fields of a run number all affect its remainder by a prime.
+        out.choices.common = seed.wrapping_add(run % 65_521);
+        out.constraint = scenario.constraint_predicate();
+        out.knockout = *knockout;
+        TypedCluster {
+            scenario,
+            only,
+            world: World {
+                nodes: Vec::with_capacity(scenario.nodes),
+                mail: vec![Arc::default(); scenario.nodes],
+            },
+            tracks_mailboxes: scenario.reads_messages(),
+            has_constraint: scenario.boundary.is_some(),
+            out,
+            messages: Slots::new(),
+            timers: scenario.node_ids().map(|_| TimerIds::new()).collect(),
+            timer_log: (scenario.has_model_timers() || scenario.profile().is_service)
+                .then_some(timer_log),
+            input: None,
+            goals,
+            audit,
+            audit_inputs: Vec::new(),
+            monitors: initial_monitors(scenario),
+            unchanged: UnchangedMonitors::initial(scenario),
+            checks: Checks::new(scenario),
+            refinement: RunRefinement::of(scenario),
+            observations: Observations::default(),
+            observed: true,
+            all_hold: true,
+            scope: CheckScope {
+                quiescent: false,
+                must_converge: false,
+                changed: None,
+                unchanged: false,
+                observed: true,
+            },
+            clocks_advanced: false,
+            current: None,
+            act: None,
+            level,
+            step_count: 0,
+            journal: Vec::new(),
+            answers: Vec::new(),
+            times: Vec::new(),
+            listener,
+        }
+    }
+}
+
+/// Applies the changes in a type-erased scenario to the typed one. Engines shrink scenarios and
+/// extend their timeouts.
+pub(super) fn typed<P: Protocol>(original: &Scenario<P>, erased: &AnyScenario) -> Scenario<P> {
+    let mut typed = original.clone();
+    typed.nodes = erased.nodes;
+    typed.links = erased.links;
+    typed.clocks = erased.clocks.clone();
+    typed.may_crash = erased.may_crash.clone();
+    typed.faults = erased.faults;
+    typed.lanes = map_vec(&erased.lanes, super::scenario::typed_script);
+    typed.invariants.retain(|original| erased.find_invariant(original.name).is_some());
+    typed.goals.retain(|original| erased.goals.iter().any(|goal| goal.name == original.name));
+    typed.lost_only_when_down = erased.lost_only_when_down;
+    typed.storm.healed = erased.storm.healed;
+    typed.storm.progress.take_if(|_| erased.storm.progress.is_none());
+    typed
+}
