@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use crate::counterexample::Counterexample;
 use crate::counterexample::findings::{finish_search, finish_simulation};
 use crate::counterexample::finish::Given;
 use crate::explore::{Exploration, ExploreOptions};
@@ -11,8 +12,8 @@ use crate::report::limitations::{
     blocked_timers, drift_note, explored_facts, guard_note, pause_note, simulated_facts, stall_note,
 };
 use crate::report::{explored_verdict, simulated_verdict};
-use crate::scenario::Scenario;
 use crate::scenario::facts::Note;
+use crate::scenario::{Scenario, Violation};
 use crate::shrink::{EarlyStop, Effort};
 use crate::simulate::campaign::{Extras, simulate};
 use crate::simulate::{Campaign, Plans, RunId, Sampler, Simulation};
@@ -171,6 +172,10 @@ pub(super) fn from_exploration(
     }
     let finished = finish_search(explored, scenario, given, 1, observer).pop();
     let counterexample = finished.map(|finished| (finished.scenario, finished.file));
+    if let Some((shrunk, file)) = &counterexample {
+        explored.evidence.violation = Some(violation_in(shrunk, file));
+        explored.verdict = explored.evidence.verdict();
+    }
 
     let mut caveats = safety_only(scenario, CheckedBy::Exploration);
     caveats.extend(blocked_timers(scenario));
@@ -185,6 +190,12 @@ pub(super) fn from_exploration(
     let headline = scenario.headline();
     let details = Details { verdict_except_known: verdict.clone(), headline, facts, caveats };
     FinishedFinding { verdict, counterexample, details }
+}
+
+/// Returns the violation that a verdict describes: that of the trace which the user gets, and not that of
+/// the run before shrinking.
+fn violation_in(shrunk: &AnyScenario, file: &Counterexample) -> Violation {
+    Violation { invariant: file.invariant.clone(), reason: file.facts(shrunk).text().to_string() }
 }
 
 pub(super) fn run_simulation(
@@ -240,6 +251,10 @@ pub(super) fn from_simulation(
     let found = finish_simulation(simulated, &campaign.plans, given, effort, observer);
     let stop = found.as_ref().and_then(|found| EarlyStop::of(&found.shrinking.stages));
     let counterexample = found.map(|found| (found.scenario, found.file));
+
+    if let Some((shrunk, file)) = &counterexample {
+        simulated.evidence.violation = Some(violation_in(shrunk, file));
+    }
 
     // A known violation still fails `assert_holds`.
     let verdict_except_known = simulated_verdict(scenario, simulated);

@@ -143,6 +143,18 @@ fn shrinking_gives_no_client_more_inputs_than_a_run_does() {
 }
 
 #[test]
+fn the_verdict_describes_the_shrunk_trace() {
+    let small = Invariant::<Server>::node("small", "", |_, _, node| {
+        require(node.state.iter().all(|input| *input < 500), format!("it has {:?}", node.state))
+    });
+    let scenario = scenario(Server::Limited(1_000)).invariant(small);
+    let scripted = scenario.clone().client([(To::Any, 1)]);
+    for checked in [scenario.explore(), scenario.simulate(20, 1), scripted.check_using(&brief())] {
+        assert_eq!(checked.verdict.to_string(), "violated: small: it has [500]");
+    }
+}
+
+#[test]
 fn a_strategy_that_panics_in_shrinking_loses_no_violation() {
     scenario(Server::Divides).simulate(20, 1).assert_violates("valid");
 }
