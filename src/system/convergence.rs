@@ -105,6 +105,8 @@ pub(crate) struct Recording {
     limit: usize,
     /// The number of all steps.
     pub(crate) steps: usize,
+    /// Whether the last of them has panicked.
+    pub(crate) has_panicked: bool,
     /// The nodes at the end.
     pub(crate) nodes: Vec<Shared<AnyNode>>,
 }
@@ -366,7 +368,16 @@ impl<'a> Continuation<'a> {
             unreachable!("nothing here follows a script")
         };
         self.streams[me.index()] = Some(stream);
-        result.map_err(|panicked| format!("{me}'s handler panicked: {}", panicked.0))?;
+
+        if result.is_err() {
+            // The handler has not finished, so it has no effects.
+            self.recording.has_panicked = true;
+            self.out.sends.clear();
+            self.out.events.clear();
+            if let Some((_, before)) = &start {
+                self.nodes[me.index()] = before.clone();
+            }
+        }
         self.recording.steps += 1;
         if let Some((occurrence, before)) = start {
             let after = self.nodes[me.index()].clone();
@@ -380,6 +391,8 @@ impl<'a> Continuation<'a> {
                 events,
             });
         }
+        result.map_err(|panicked| format!("{me}'s handler panicked: {}", panicked.0))?;
+
         self.marks.extend_from_slice(&self.out.marks);
         for (timer, delay) in std::mem::take(&mut self.out.timers) {
             self.set_timer(me, &timer, delay);

@@ -15,18 +15,24 @@ use crate::util::words::pluralize;
 const SHOWN_STEPS: usize = 14;
 
 /// If `trace` violates a `converges` invariant in `world`, appends the first steps of the run that
-/// does not converge, and replaces the nodes with those at its end.
+/// does not converge, and replaces the nodes with those at its end. A run that panics is appended whole.
+/// Returns whether it does.
 #[inline]
 pub(super) fn append_continuation(
     scenario: &AnyScenario,
     trace: &mut RenderedTrace,
     world: &mut AnyWorld,
     wording: Wording<'_>,
-) {
-    let Ending::Breaks { invariant, .. } = &trace.ending else { return };
+) -> bool {
+    let Ending::Breaks { invariant, .. } = &trace.ending else { return false };
     let scope = scenario.find_invariant(invariant).map(|invariant| &invariant.scope);
-    let Some(Scope::Converges(within, predicate)) = scope else { return };
-    let run = record_continuation(scenario, &world.nodes, *within, &**predicate, SHOWN_STEPS);
+    let Some(Scope::Converges(within, predicate)) = scope else { return false };
+    let record = |limit| record_continuation(scenario, &world.nodes, *within, &**predicate, limit);
+    let mut run = record(SHOWN_STEPS);
+    if run.has_panicked && run.steps > SHOWN_STEPS {
+        run = record(run.steps);
+    }
+
     let start = trace.steps.len();
     let mut sends =
         trace.steps.iter().flat_map(|step| &step.sends).chain(trace.greetings.iter().flatten());
@@ -95,6 +101,14 @@ pub(super) fn append_continuation(
         }
         trace.steps.push(step);
     }
+
+    world.nodes = run.nodes;
+    if run.has_panicked {
+        if let Ending::Breaks { step, .. } = &mut trace.ending {
+            *step = trace.steps.len();
+        }
+        return true;
+    }
     let end = match run.steps - run.first.len() {
         0 => format!("no further step completes within {within}"),
         more => {
@@ -102,5 +116,5 @@ pub(super) fn append_continuation(
         }
     };
     trace.remarks.push((trace.steps.len(), end));
-    world.nodes = run.nodes;
+    false
 }

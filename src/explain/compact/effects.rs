@@ -213,10 +213,9 @@ impl<'a> Describer<'a> {
             effects.push(Effect { text: format!("emits {text}"), rank });
         }
         effects.extend(self.sends(step, shown, !effects.is_empty()));
-        if is_violating
-            && self.diagram.kind.is_none()
-            && split_handler_panic(reason(self.diagram)).is_some()
-        {
+        let panics = self.diagram.continuation_panics
+            || self.diagram.kind.is_none() && split_handler_panic(reason(self.diagram)).is_some();
+        if is_violating && panics {
             effects.push(Effect { text: "panics".to_string(), rank: Rank::Essential });
         }
         if effects.is_empty()

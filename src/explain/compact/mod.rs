@@ -63,6 +63,8 @@ pub struct CompactDiagram {
     is_unstable: bool,
     /// Whether the nodes are machines, of whose state the trace has only a view.
     has_machines: bool,
+    /// Whether the trace ends with a panic in the run of `converges`.
+    continuation_panics: bool,
     states: Vec<states::FinalState>,
     /// The nodes that the protocol describes.
     described: Vec<usize>,
@@ -97,6 +99,7 @@ impl CompactDiagram {
             kind: None,
             is_unstable: false,
             has_machines: false,
+            continuation_panics: false,
             pinned: Vec::new(),
             resets: Vec::new(),
             observed: Vec::new(),
@@ -149,7 +152,8 @@ impl CompactDiagram {
         let wording = Wording::Described { violated: invariant };
         let (Rendering { mut trace, mut world, views }, run) =
             render_with(scenario, steps, invariant, wording, &mut take);
-        continuation::append_continuation(scenario, &mut trace, &mut world, wording);
+        let continuation_panics =
+            continuation::append_continuation(scenario, &mut trace, &mut world, wording);
 
         let needless_losses = declared.zip(run).map_or(Vec::new(), |(invariant, run)| {
             let (state, _) = SearchState::after_trace(scenario, steps);
@@ -177,6 +181,7 @@ impl CompactDiagram {
         };
         CompactDiagram {
             conflict,
+            continuation_panics,
             needless_losses,
             unchanged,
             kind,

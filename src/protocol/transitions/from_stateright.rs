@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::fmt::{self, Debug};
 use std::hash::{BuildHasher, Hash, Hasher};
 use std::ops::Deref;
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use rustc_hash::FxSeededState;
@@ -85,14 +86,17 @@ impl<M: StaterightModel> Transitions for StaterightSystem<M> {
         let mut actions = Vec::with_capacity(16);
         model.actions(state, &mut actions);
         let mut steps = Vec::with_capacity(actions.len());
+        let mut panics = Vec::new();
         for action in actions {
             let name = enabled
                 .needs_names()
                 .then(|| with_sorted_sets(&model.format_action(&action)).into_boxed_str());
-            if let Some(next) = model.next_state(state, action)
-                && model.within_boundary(&next)
-            {
-                steps.push((name, StaterightState::new(next)));
+            match catch_unwind(AssertUnwindSafe(|| model.next_state(state, action))) {
+                Ok(Some(next)) if model.within_boundary(&next) => {
+                    steps.push((name, StaterightState::new(next)));
+                }
+                Ok(_) => {}
+                Err(panic) => panics.push((name, panic)),
             }
         }
 
@@ -102,9 +106,19 @@ impl<M: StaterightModel> Transitions for StaterightSystem<M> {
         } else {
             steps.sort_by_key(|(_, next)| next.hash);
         }
-        for (position, (name, next)) in (0..).zip(steps) {
-            let number = if name.is_some() { 0 } else { position };
-            enabled.add_successor(StaterightAction { number, name }, next);
+        let mut position = 0;
+        let mut action = |name: Option<Box<str>>| {
+            position += 1;
+            let number = if name.is_some() { 0 } else { position - 1 };
+            StaterightAction { number, name }
+        };
+        for (name, next) in steps {
+            enabled.add_successor(action(name), next);
+        }
+
+        // A panic belongs to the step that takes its action, and not to the one that enables it.
+        for (name, panic) in panics {
+            enabled.add(action(name), |_| resume_unwind(panic));
         }
     }
 

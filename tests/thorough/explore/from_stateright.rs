@@ -282,3 +282,34 @@ fn the_order_of_hash_tables_and_equal_names_hide_no_violation() {
         assert_reproduces(saved(&scenario(), "safe"), &[scenario()]);
     }
 }
+
+/// Counts up or down, and panics instead of counting down from 2.
+struct Fragile;
+
+impl Model for Fragile {
+    type State = u8;
+    type Action = &'static str;
+
+    fn init_states(&self) -> Vec<u8> {
+        vec![0]
+    }
+    fn actions(&self, _: &u8, actions: &mut Vec<&'static str>) {
+        actions.extend(["up", "down"]);
+    }
+    fn next_state(&self, count: &u8, action: &'static str) -> Option<u8> {
+        assert!((*count, action) != (2, "down"), "too high");
+        if action == "up" { Some(2.min(count + 1)) } else { count.checked_sub(1) }
+    }
+}
+
+#[test]
+fn a_panic_is_shown_at_the_action_that_panics() {
+    let scenario = Scenario::from_stateright("fragile", Fragile);
+    for checked in [scenario.explore(), scenario.simulate(10, 1)] {
+        assert_eq!(checked.assert_violates("no-panic").steps.len(), 3);
+        let trace = checked.diagram().unwrap().to_text();
+        let last = trace.lines().find(|line| line.starts_with('✗')).unwrap();
+        assert!(last.contains("down") && last.contains("panics"), "{trace}");
+        assert_contains(panic_message(|| checked.assert_holds()), "explore/from_stateright.rs:");
+    }
+}

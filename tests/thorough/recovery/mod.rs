@@ -10,6 +10,7 @@ mod interactions;
 mod liveness_bounds;
 #[path = "../../../examples/unfair_lock.rs"]
 mod lock;
+mod panics;
 mod protocols;
 mod responses;
 mod soundness;
