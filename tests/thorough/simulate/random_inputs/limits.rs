@@ -1,5 +1,7 @@
 //! A strategy neither hides that nothing was tested, nor gets a correct protocol accused.
 
+use std::collections::BTreeSet;
+
 use splitbrain::conformance::Log;
 use splitbrain::proptest::prelude::*;
 use splitbrain::simulate::SimulationConfig;
@@ -74,7 +76,8 @@ fn scenario(server: Server) -> Scenario<Server> {
         let is_valid = match *server {
             Server::Limited(limit) => accepted.iter().all(|input| *input < limit),
             Server::OneEach(is_small) => {
-                accepted.iter().all(|input| input % 10 == 0) && !(is_small && accepted.len() == 3)
+                let clients = BTreeSet::from_iter(accepted.iter().map(|input| input / 10));
+                clients.len() == accepted.len() && !(is_small && accepted.len() == 3)
             }
             Server::Divides => accepted.is_empty(),
             _ => true,
