@@ -292,6 +292,8 @@ pub mod engine {
     #[doc(hidden)]
     pub use crate::protocol::pacing::{Flow, Pacing, Shape, StepSummary, ThreadStall};
     #[doc(hidden)]
+    pub use crate::protocol::panic_site::resume_panic;
+    #[doc(hidden)]
     pub use crate::protocol::profile::{RuntimeProfile, TimedShrinking};
     #[doc(hidden)]
     pub use crate::protocol::runtime::{RuntimeFault, RuntimeHooks};
@@ -307,9 +309,11 @@ pub mod engine {
     #[doc(hidden)]
     pub use crate::scenario::document::{DocumentHost, DocumentReplica, hosted_documents};
     #[doc(hidden)]
-    pub use crate::scenario::reason_format::{escape_controls, signed_reason};
+    pub use crate::scenario::failure::text::signed_reason;
     pub use crate::system::replay::{Replay, ReplayDivergence, replay, replay_all, walk};
     pub use crate::system::search_state::SearchState;
+    #[doc(hidden)]
+    pub use crate::util::words::escape_controls;
     #[doc(hidden)]
     pub use crate::util::words::invisible_character;
     pub use splitbrain_invariants::interrupt::Interrupt;

@@ -4,7 +4,7 @@
 //! which a check never polls. On a thread without a runtime they panic, and the check reports it.
 
 use std::cell::{Cell, RefCell};
-use std::panic::{resume_unwind, set_hook, take_hook};
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind, set_hook, take_hook};
 use std::sync::Once;
 
 use tokio::runtime::Handle;
@@ -49,15 +49,23 @@ pub(crate) fn silence_panics() {
 fn on_new_thread(work: &mut (dyn FnMut() + Send)) {
     let thread_main = || {
         silence_panics();
-        work();
+        catch_unwind(AssertUnwindSafe(work)).map_err(|panic| (panic, PANICKED_AT.take()))
     };
-    if let Err(panic) = std::thread::scope(|scope| scope.spawn(thread_main).join()) {
-        // A new panic, so that this thread's hook decides whether to print it.
-        match panic.downcast::<String>() {
-            Ok(message) => panic!("{message}"),
-            Err(other) => resume_unwind(other),
-        }
+    let result = std::thread::scope(|scope| scope.spawn(thread_main).join());
+    let Err((panic, site)) = result.expect("it catches its panics") else { return };
+
+    let message = panic.downcast::<String>().unwrap_or_else(|other| resume_unwind(other));
+    // A new panic, so that this thread's hook decides whether to print it.
+    let _ = catch_unwind(|| panic!("{message}"));
+    resume(*message, site)
+}
+
+/// Continues a panic with another message. The engine distinguishes panics by their `site`.
+pub(crate) fn resume(message: String, site: Option<(String, u32)>) -> ! {
+    if IS_OWN.get() {
+        PANICKED_AT.set(site.clone());
     }
+    splitbrain::engine::resume_panic(message, site)
 }
 
 /// Sets the location of a panic that this thread is about to resume.

@@ -13,7 +13,7 @@ use std::time::Duration;
 use tokio::task::coop::has_budget_remaining;
 
 use crate::deviations::Deviation;
-use crate::isolate::panicked_at;
+use crate::isolate::{panicked_at, resume};
 use crate::locations::{self, short_location};
 use crate::schedule::{Bounds, Retry, Script};
 use crate::shared::{NodeGuard, Shared, TaskWaker};
@@ -537,10 +537,10 @@ pub(crate) fn name(id: usize, origin: Origin) -> String {
 fn resume_with_context(panic: Box<dyn Any + Send>, task: &str) -> ! {
     let message = panic.downcast_ref::<&str>().copied();
     let message = message.or_else(|| panic.downcast_ref::<String>().map(String::as_str));
-    let at = panicked_at()
-        .map_or(String::new(), |(file, line)| format!(" at {}", short_location(&file, line)));
+    let site = panicked_at();
+    let at = site.as_ref().map(|(file, line)| format!(" at {}", short_location(file, *line)));
     match message {
-        Some(message) => resume_unwind(Box::new(format!("{task}{at}: {message}"))),
+        Some(message) => resume(format!("{task}{}: {message}", at.unwrap_or_default()), site),
         None => resume_unwind(panic),
     }
 }

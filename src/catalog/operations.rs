@@ -22,11 +22,12 @@ use crate::report::limitations::simulated_facts;
 use crate::report::{
     CounterexampleReport, ExploreReport, FailureReport, ShrinkReport, SimulateReport,
 };
-use crate::scenario::Violation;
+use crate::scenario::Failure;
 use crate::scenario::facts::{Facts, Note};
+use crate::scenario::failure::text::may_describe_panic;
 use crate::shrink::{Effort, Minimality};
 use crate::simulate::campaign::{Extras, Preview, shards};
-use crate::simulate::{Campaign, CampaignState, PacedRuns, Sampler};
+use crate::simulate::{Campaign, CampaignState, DistinctFailure, PacedRuns, Sampler};
 use crate::system::untyped::{AnyScenario, AnyStep};
 use crate::{explore, simulate};
 
@@ -133,8 +134,11 @@ impl dyn AnyModel + '_ {
     #[doc(hidden)]
     #[inline]
     pub fn panic_site(&self, text: &str, file_name: &str, reason: &str) -> Option<String> {
+        if !may_describe_panic(reason) {
+            return None;
+        }
         let (file, scenario) = restore(self, text, file_name).ok()?;
-        file.panic_site(&scenario, reason)
+        file.panic_site(&scenario)
     }
 
     /// Returns the compact diagram of a saved counterexample.
@@ -274,7 +278,7 @@ impl dyn AnyModel + '_ {
         let (scenario, run) = trace_to_goal(self, request, goal, limits, observer)?;
         let found_by = FoundBy::Explore;
         let minimality = Minimality::AsFound;
-        Ok(Counterexample::new(&scenario, run, Violation::none(), found_by, minimality).text()?)
+        Ok(Counterexample::of(&scenario, run, &Failure::none(), found_by, minimality).text()?)
     }
 }
 
@@ -339,8 +343,10 @@ pub(super) fn report_saved(
     let saved = simulate::campaign::totals::from_saved(&scenario, campaign, results, reason);
     let saved = &mut saved.map_err(Error::Scenario)?;
     let report = SimulateReport::new(Given::new(&scenario), campaign, saved, None, observer);
-    let failures = results.kept.iter().cloned();
-    let mut failures = failures.map(|distinct| FailureReport::from_saved(campaign.seed, distinct));
+    let mut failures = results.kept.iter().map(|kept| {
+        let reason = kept.failure(&scenario).text();
+        FailureReport::from_saved(campaign.seed, DistinctFailure { reason, ..kept.clone() })
+    });
     let failure = failures.next();
     let other_failures = failures.collect();
     Ok(SimulateReport { goals: results.goals.clone(), failure, other_failures, ..report })
@@ -358,7 +364,7 @@ pub(super) fn shrink(
     if file.breaks_nothing() {
         return Err(Error::NothingToShrink("it breaks nothing".to_string()));
     }
-    let given = Given { simulation: file.facts(&scenario).simulation(), ..Given::new(&scenario) };
+    let given = Given { simulation: file.markers().simulation, ..Given::new(&scenario) };
     let Finished { scenario, file, before, shrinking: Shrinking { tries, stages } } =
         finish_file(file, given, Some(effort), observer)
             .map_err(|refusal| Error::NothingToShrink(refusal.to_string()))?;

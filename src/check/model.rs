@@ -13,7 +13,7 @@ use crate::observer::Observer;
 use crate::report::limitations::simulated_facts;
 use crate::report::{Assumption, ExploreReport, SimulateReport, SystemReport};
 use crate::scenario::facts::{Facts, Note};
-use crate::scenario::failure::SimulationSetting;
+use crate::scenario::failure::needs::SimulationSetting;
 use crate::shrink::Effort;
 use crate::simulate::{PacedRuns, Sampler};
 

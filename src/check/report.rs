@@ -14,7 +14,7 @@ use crate::check::turn::OUT_OF_BUDGET;
 use crate::explore::Exploration;
 use crate::observer::Observer;
 use crate::scenario::facts::{Facts, Note, PropertyStatus, UndecidedRun};
-use crate::scenario::failure::SimulationSetting;
+use crate::scenario::failure::needs::SimulationSetting;
 use crate::scenario::verdict::{Evidence, Omission, Verdict};
 use crate::simulate::campaign::sampled_properties;
 use crate::simulate::{Campaign, Simulation};

@@ -4,7 +4,7 @@ use crate::catalog::Engine;
 use crate::check::WarningRequest;
 use crate::explore::Limits;
 use crate::scenario::DETERMINISTIC;
-use crate::scenario::failure::SimulationSetting;
+use crate::scenario::failure::needs::SimulationSetting;
 use crate::simulate::Campaign;
 use crate::system::untyped::AnyScenario;
 

@@ -17,7 +17,7 @@ use crate::protocol::adapters::usage::AdapterUse;
 use crate::report::limitations::simulated_pass_notes;
 use crate::scenario::facts::{Note, UndecidedRun};
 use crate::scenario::verdict::Omission;
-use crate::scenario::{InvariantKind, SimulationConfig, Violation};
+use crate::scenario::{Failure, InvariantKind, SimulationConfig};
 use crate::simulate::campaign::open::{OpenCampaign, ROUNDS_PER_SEED, RoundSource};
 use crate::simulate::campaign::{Extras, left_to_search, sampled_properties, simulate};
 use crate::simulate::plan::injectable::not_injected;
@@ -335,7 +335,7 @@ impl Sampling {
     }
 
     /// Returns the violation of each run that has ended at a known one.
-    pub(super) fn known(&self) -> impl Iterator<Item = &Violation> {
+    pub(super) fn known(&self) -> impl Iterator<Item = &Failure> {
         self.results().flat_map(|simulated| &simulated.known).map(|run| &run.violation)
     }
 

@@ -55,7 +55,11 @@ impl CheckState {
     fn proved_lines(&self) -> Vec<String> {
         let proved = self.names_with(PropertyStatus::Proved);
         if let Some(result) = self.main.result.as_ref().filter(|_| self.is_proved()) {
-            let subject = if proved.is_empty() { "no panic".to_string() } else { quote(&proved) };
+            let subject = match (&proved[..], self.scenario.protocol.set_aside()) {
+                ([], []) => "no panic".to_string(),
+                ([], _) => "no panic, apart from known violations,".to_string(),
+                _ => quote(&proved),
+            };
             return vec![format!(
                 "{subject} within the scenario's bounds\nsearched {}",
                 result.evidence.covered

@@ -4,13 +4,13 @@ use crate::counterexample::finish::{Candidate, FailingRun, Given};
 use crate::observer::{GRACE, Observer};
 use crate::protocol::cuts::Cuts;
 use crate::scenario::audit::KnownViolation;
-use crate::scenario::failure::{FailureFacts, LaterFaults};
+use crate::scenario::failure::needs::LaterFaults;
 use crate::scenario::rebuilding::rebuilding;
-use crate::scenario::{DETERMINISTIC, Invariant, InvariantKind, NO_PANIC, Violation};
+use crate::scenario::{DETERMINISTIC, Failure, Invariant, InvariantKind, NO_PANIC};
 use crate::simulate::plan::permanent_cuts;
 use crate::simulate::{Rerun, RunId};
-use crate::system::Replay;
-use crate::system::replay::{down_after, replay};
+use crate::system::Replayed;
+use crate::system::replay::{down_after, replayed};
 use crate::system::untyped::{AnyScenario, AnyStep};
 
 /// Why a failure does not count.
@@ -49,14 +49,14 @@ pub(super) fn confirm(
     // A nondeterministic handler need not repeat. And a limit that ends the replay must not hide a
     // failure, which its engine has seen under the same rules.
     let Candidate { facts, run, .. } = &mut failure;
-    if facts.invariant() != DETERMINISTIC
+    if facts.invariant != DETERMINISTIC
         && let Ok(repeated) = observer.interrupt(GRACE).run(|| repeat(run, facts, scenario))
     {
-        *facts = FailureFacts::of(scenario, &repeated?);
+        *facts = repeated?;
     }
 
     // Shrinking may change the values in a reason to those of a known violation.
-    match KnownViolation::find(given.known, scenario, &facts.to_violation()) {
+    match KnownViolation::find(given.known, scenario, facts) {
         Some(_) => Err(Refusal::Known),
         None => Ok(failure),
     }
@@ -84,10 +84,10 @@ fn check_faults(failure: &Candidate, scenario: &AnyScenario) -> Result<(), Refus
 /// Repeats a run, ends it at its violation, and returns that.
 fn repeat(
     run: &mut FailingRun,
-    facts: &FailureFacts,
+    facts: &Failure,
     scenario: &AnyScenario,
-) -> Result<Violation, Refusal> {
-    let invariant = facts.invariant();
+) -> Result<Failure, Refusal> {
+    let invariant = facts.invariant.as_str();
     let trace = match run {
         FailingRun::Trace(trace) => trace,
         FailingRun::Stall(stall) => {
@@ -107,13 +107,13 @@ fn repeat(
     if invariant != NO_PANIC {
         scenario.to_mut().goals.clear();
     }
-    match replay(&scenario, trace, Some(invariant)) {
-        Replay::Breaks { steps, violation } => {
+    match replayed(&scenario, trace, Some(invariant)) {
+        Replayed::Fails { steps, failure } => {
             trace.truncate(steps);
-            Ok(violation)
+            Ok(failure)
         }
-        Replay::RanToEnd => Err(Refusal::Holds(invariant.to_string())),
-        Replay::WentAnotherWay(divergence) => Err(Refusal::Diverges {
+        Replayed::RanToEnd => Err(Refusal::Holds(invariant.to_string())),
+        Replayed::Diverges(divergence) => Err(Refusal::Diverges {
             number: divergence.at + 1,
             step: divergence.step.to_string(),
             why: divergence.why,
@@ -123,17 +123,17 @@ fn repeat(
 
 /// Returns the faults of `scenario` that a failure needs after the last of its `steps`.
 pub(super) fn later_faults(
-    facts: &FailureFacts,
+    facts: &Failure,
     steps: &[AnyStep],
     scenario: &AnyScenario,
     observer: &dyn Observer,
 ) -> LaterFaults {
-    if scenario.faults.restarts == 0 || !leaves_a_node_down(scenario, facts.invariant(), steps) {
+    if scenario.faults.restarts == 0 || !leaves_a_node_down(scenario, &facts.invariant, steps) {
         return LaterFaults::None;
     }
     let needs_loss = || {
         let lossless = facts.without_later_loss(scenario);
-        replay(&lossless, steps, Some(facts.invariant())) == Replay::RanToEnd
+        replayed(&lossless, steps, Some(&facts.invariant)) == Replayed::RanToEnd
     };
     if facts.has_later_loss(scenario) && observer.interrupt(GRACE).run(needs_loss).unwrap_or(true) {
         LaterFaults::LossAndRestart
@@ -144,15 +144,15 @@ pub(super) fn later_faults(
 
 /// Returns whether a violation of `converges` needs the loss of the messages in flight after `steps`.
 pub(super) fn needs_implicit_loss(
-    facts: &FailureFacts,
+    facts: &Failure,
     steps: &[AnyStep],
     scenario: &AnyScenario,
     observer: &dyn Observer,
 ) -> bool {
-    let kind = scenario.find_invariant(facts.invariant()).map(Invariant::kind);
+    let kind = scenario.find_invariant(&facts.invariant).map(Invariant::kind);
     let needs_loss = || {
         let lossless = AnyScenario { lost_only_when_down: true, ..scenario.clone() };
-        !matches!(replay(&lossless, steps, Some(facts.invariant())), Replay::Breaks { .. })
+        replayed(&lossless, steps, Some(&facts.invariant)).failure().is_none()
     };
     kind == Some(InvariantKind::Converges)
         && scenario.allows_implicit_loss()

@@ -14,7 +14,7 @@ impl Counterexample {
     pub(crate) fn with_missing_faults(&self, declared: &AnyScenario) -> Option<AnyScenario> {
         let own = self.with_own_faults(declared.clone(), declared);
         let lifts_assumption = own.lost_only_when_down != declared.lost_only_when_down;
-        self.facts(declared).with_missing_faults(&own).or(lifts_assumption.then_some(own))
+        self.failure(declared).with_missing_faults(&own).or(lifts_assumption.then_some(own))
     }
 
     /// Adapts a `copy` of the `declared` scenario to the faults of the file's steps.
@@ -27,7 +27,7 @@ impl Counterexample {
         copy.lost_only_when_down = copy.lost_only_when_down && !self.drops_at_a_live_node();
 
         // The cut may be that of a written plan, which replaces the scenario's faults.
-        if self.found_by != FoundBy::Explore && self.facts(declared).lacks_cuts(declared) {
+        if self.found_by != FoundBy::Explore && self.failure(declared).lacks_cuts(declared) {
             let if_any = |max, is_fault: fn(&AnyAct) -> bool| {
                 if self.steps.iter().any(|step| is_fault(&step.act)) { max } else { 0 }
             };

@@ -6,17 +6,16 @@ use crate::counterexample::finish::{Candidate, FailingRun, Finished, Given, fini
 use crate::counterexample::{Counterexample, FoundBy};
 use crate::explore::{Exploration, Found};
 use crate::observer::Observer;
-use crate::scenario::failure::{FailureFacts, SimulationSetting};
-use crate::scenario::reason_format::Markers;
+use crate::scenario::failure::needs::{Markers, SimulationSetting};
 use crate::scenario::unreplayable::UnreplayableRun;
 use crate::scenario::verdict::{Evidence, Omission};
-use crate::scenario::{DETERMINISTIC, Violation};
+use crate::scenario::{DETERMINISTIC, Failure, Violation};
 use crate::shrink::faults::ExtraFaults;
 use crate::shrink::other_runs::shortest_other_run;
 use crate::shrink::search::{is_recovery, proves_shortest};
 use crate::shrink::{EarlyStop, Effort, Minimality, Origin, SHORT_TRACE};
 use crate::simulate::campaign::sequel::Sequel;
-use crate::simulate::{Failure, Plans, Rerun, RunId, Simulation, StallKind};
+use crate::simulate::{FailedRun, Plans, Rerun, RunId, Simulation, StallKind};
 use crate::system::LivenessViolation;
 use crate::system::untyped::{AnyScenario, AnyStep};
 
@@ -38,7 +37,8 @@ pub(crate) fn finish_search(
             Err(refusal) => {
                 let refused = explored.found.remove(finished.len());
                 if refusal.is_by_replay() && searched.is_model() {
-                    let run = UnreplayableRun::new(searched, refused.violation(), &refused.trace);
+                    let failure = Failure::from_violation(searched, &refused.violation());
+                    let run = UnreplayableRun::new(searched, &failure, &refused.trace);
                     explored.searched.facts.unreplayable_run.get_or_insert(run);
                 }
                 let remaining = explored.found.first().map(Found::violation);
@@ -57,7 +57,8 @@ fn finish_found(
     given: Given<'_>,
     observer: &mut dyn Observer,
 ) -> Result<Finished, Refusal> {
-    let mut candidate = searched_candidate(found.trace.clone(), &found.violation(), searched);
+    let failure = Failure::from_violation(searched, &found.violation());
+    let mut candidate = searched_candidate(found.trace.clone(), failure, searched);
 
     // A breadth-first search of all paths from the initial state leaves nothing to shrink.
     let has_discarded = |omission: &Omission| matches!(omission, Omission::UnsoundReduction(_));
@@ -83,21 +84,17 @@ fn finish_found(
 /// Finishes and shrinks a trace that was derived from one of a search.
 pub(crate) fn finish_derived(
     trace: Vec<AnyStep>,
-    violation: &Violation,
+    failure: &Failure,
     given: Given<'_>,
     observer: &mut dyn Observer,
 ) -> Result<Finished, Refusal> {
-    let candidate = searched_candidate(trace, violation, given.scenario);
+    let candidate = searched_candidate(trace, failure.clone(), given.scenario);
     finish(candidate, given, Some(Effort::default()), observer)
 }
 
-fn searched_candidate(
-    trace: Vec<AnyStep>,
-    violation: &Violation,
-    searched: &AnyScenario,
-) -> Candidate {
+fn searched_candidate(trace: Vec<AnyStep>, facts: Failure, searched: &AnyScenario) -> Candidate {
     Candidate {
-        facts: FailureFacts::of(searched, violation),
+        facts,
         nodes: searched.nodes,
         run: FailingRun::Trace(trace),
         found_by: FoundBy::Explore,
@@ -143,7 +140,7 @@ pub(crate) fn finish_simulation(
 pub(crate) fn retain_confirmed(
     scenario: &AnyScenario,
     simulated: &mut Simulation,
-    mut finish: impl FnMut(&Failure) -> Result<(), Refusal>,
+    mut finish: impl FnMut(&FailedRun) -> Result<(), Refusal>,
 ) {
     let (mut kept, mut refused) = (Vec::new(), Vec::new());
     for failure in simulated.failure.take().into_iter().chain(simulated.others.drain(..)) {
@@ -155,7 +152,7 @@ pub(crate) fn retain_confirmed(
 
     for (failure, refusal) in refused {
         if refusal.is_by_replay() && scenario.is_model() {
-            let run = UnreplayableRun::new(scenario, failure.violation.clone(), &failure.trace);
+            let run = UnreplayableRun::new(scenario, &failure.failure(scenario), &failure.trace);
             simulated.unreplayable.get_or_insert(run);
         }
         let remaining = kept.first().map(|failure| failure.violation.clone());
@@ -170,14 +167,14 @@ pub(crate) fn retain_confirmed(
 /// Returns the counterexample of a failed run. It has none if a handler is nondeterministic, or if
 /// recording the run was interrupted. If it stays long, a run of the `sequel` may replace it.
 pub(crate) fn finish_run(
-    failure: &Failure,
+    failure: &FailedRun,
     plans: &Plans,
     sequel: Option<&Sequel>,
     mut given: Given<'_>,
     effort: Option<Effort>,
     observer: &mut dyn Observer,
 ) -> Result<Option<Finished>, Refusal> {
-    let Failure { run, ref plan, ref violation, replays, stalls, .. } = *failure;
+    let FailedRun { run, ref plan, ref violation, replays, stalls, .. } = *failure;
     if !stalls && !replays {
         return Ok(None);
     }
@@ -201,8 +198,8 @@ pub(crate) fn finish_run(
     Ok(Some(finished))
 }
 
-fn candidate_of(failure: &Failure, scenario: &AnyScenario) -> Candidate {
-    let Failure { seed, run, ref plan, ref violation, ref trace, stalls, .. } = *failure;
+fn candidate_of(failure: &FailedRun, scenario: &AnyScenario) -> Candidate {
+    let FailedRun { seed, run, ref plan, ref violation, ref trace, stalls, .. } = *failure;
     let failing = if stalls {
         let (plan, steps) = (plan.clone(), trace.len() as u64);
         FailingRun::Stall(Rerun { seed, run, plan, steps, later: StallKind::Unknown })
@@ -210,7 +207,7 @@ fn candidate_of(failure: &Failure, scenario: &AnyScenario) -> Candidate {
         FailingRun::Trace(trace.clone())
     };
     Candidate {
-        facts: FailureFacts::of(scenario, violation),
+        facts: Failure::from_violation(scenario, violation),
         nodes: scenario.nodes,
         run: failing,
         found_by: FoundBy::Simulate { seed, run },
@@ -223,7 +220,7 @@ fn candidate_of(failure: &Failure, scenario: &AnyScenario) -> Candidate {
 /// Shrinks a later failure of the same kind, and keeps the shorter counterexample.
 fn try_another_run(
     best: &mut Finished,
-    after: (&Sequel, &Failure),
+    after: (&Sequel, &FailedRun),
     given: Given<'_>,
     effort: Effort,
     observer: &mut dyn Observer,
@@ -256,7 +253,7 @@ pub(crate) fn finish_file(
     effort: Option<Effort>,
     observer: &mut dyn Observer,
 ) -> Result<Finished, Refusal> {
-    let facts = file.facts(given.scenario);
+    let facts = file.failure(given.scenario);
     let scenario = &*facts.for_replay(given.scenario);
     let origin = match file.found_by {
         FoundBy::Simulate { seed, run } if effort.is_some() && file.run.is_none() => {

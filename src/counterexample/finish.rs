@@ -7,9 +7,8 @@ use crate::counterexample::{Counterexample, FoundBy};
 use crate::observer::{GRACE, Observer};
 use crate::protocol::{Act, NodeId};
 use crate::scenario::audit::KnownViolation;
-use crate::scenario::failure::{FailureFacts, NodeBits, SimulationSetting};
-use crate::scenario::reason_format::{Markers, replace_cause};
-use crate::scenario::{DETERMINISTIC, Violation};
+use crate::scenario::failure::needs::{Markers, NodeBits, SimulationSetting};
+use crate::scenario::{Failure, Violation};
 use crate::shrink::costly::later_within_budget;
 use crate::shrink::faults::ExtraFaults;
 use crate::shrink::{
@@ -53,7 +52,7 @@ impl<'a> Given<'a> {
 /// A failure that is not yet finished.
 #[derive(Clone)]
 pub(crate) struct Candidate {
-    pub(super) facts: FailureFacts,
+    pub(super) facts: Failure,
     pub(super) nodes: usize,
     pub(super) run: FailingRun,
     pub(super) found_by: FoundBy,
@@ -102,8 +101,9 @@ pub(crate) struct Finished {
 }
 
 impl Finished {
+    /// Returns the violation of the trace that the user gets, and not of the run before shrinking.
     pub(crate) fn violation(&self) -> Violation {
-        Violation { invariant: self.file.invariant.clone(), reason: self.file.reason.clone() }
+        self.file.failure(&self.scenario).to_violation()
     }
 }
 
@@ -165,9 +165,10 @@ fn shrink(
     let Candidate { facts, found_by, origin, extra_faults, .. } = original;
     let scenario = facts.with_rebuilds(facts.with_cuts(given.scenario));
     let scenario = &given.simulation.applied_to(&scenario);
-    let invariant = facts.invariant();
+    let invariant = &facts.invariant;
     let candidate = |scenario: AnyScenario, run, violation, minimality| Candidate {
-        facts: FailureFacts::of(&scenario, &violation),
+        // The original also says how a simulation has noticed a nondeterministic handler.
+        facts: Failure::from_violation(&scenario, &violation).noticed_like(facts),
         nodes: scenario.nodes,
         run,
         found_by: found_by.clone(),
@@ -183,15 +184,9 @@ fn shrink(
                 None if *found_by == FoundBy::Explore => Source::Search,
                 None => Source::Other,
             };
-            let Shrunk { scenario, trace, mut violation, minimality, tries, stages, .. } =
+            let Shrunk { scenario, trace, violation, minimality, tries, stages, .. } =
                 shrink_trace(scenario, steps, invariant, source, given.known, effort, observer)
                     .ok()?;
-            // The original reason also says how a simulation has noticed the nondeterminism.
-            if invariant == DETERMINISTIC
-                && let Some(reason) = replace_cause(facts.text(), &violation.reason)
-            {
-                violation.reason = reason;
-            }
             let shrunk = candidate(scenario, FailingRun::Trace(trace), violation, minimality);
             (shrunk, Shrinking { tries, stages })
         }
@@ -199,7 +194,7 @@ fn shrink(
             let ShrunkRun { scenario, run, violation, minimality, tries, stages, .. } =
                 if given.reuses_runs() {
                     let stall = Rerun { later: StallKind::Unknown, ..stall.clone() };
-                    let violation = facts.to_violation();
+                    let violation = facts.clone();
                     run::shrink_confirmed(scenario, stall, violation, given.known, effort, observer)
                 } else {
                     let Rerun { seed, run, plan, .. } = stall.clone();
@@ -215,7 +210,7 @@ fn shrink(
 /// Finds out whether a stall that was not shrunk is stuck or only slow.
 fn with_outlook(mut failure: Candidate, given: Given<'_>, observer: &dyn Observer) -> Candidate {
     if let FailingRun::Stall(run) = &mut failure.run {
-        let later = || later_within_budget(run, given.scenario, failure.facts.invariant());
+        let later = || later_within_budget(run, given.scenario, &failure.facts.invariant);
         run.later = observer.interrupt(GRACE).run(later).unwrap_or(StallKind::Unknown);
     }
     failure
@@ -242,6 +237,6 @@ fn record(
         effort_to_find: given.effort_to_find,
         simulation: given.simulation,
     };
-    let violation = facts.recorded(markers).to_violation();
-    Counterexample { run, ..Counterexample::new(scenario, steps, violation, found_by, minimality) }
+    let failure = facts.recorded(markers);
+    Counterexample { run, ..Counterexample::of(scenario, steps, &failure, found_by, minimality) }
 }

@@ -12,6 +12,7 @@ use crate::counterexample::{
 };
 use crate::protocol::{Links, Protocol, Saved, Step};
 use crate::scenario::connections::advice_on_other_links;
+use crate::scenario::failure::text::with_kind;
 use crate::shrink::Minimality;
 use crate::simulate::Rerun;
 use crate::system::untyped::{
@@ -114,10 +115,10 @@ impl<C, P: Protocol> Fields<C, Step<P>> {
             protocol,
             invariant: self.invariant,
             // Only in a file without `violation` does the reason decide the kind.
-            reason: self
-                .violation
-                .map(|kind| kind.mark_reason(&self.reason))
-                .unwrap_or(self.reason),
+            reason: match self.violation {
+                Some(kind) => with_kind(self.reason, kind),
+                None => self.reason,
+            },
             found_by: self.found_by,
             minimality: self.minimality,
             run: self.run,
@@ -282,7 +283,7 @@ impl Counterexample {
 
     /// Like [`text`](Self::text), but the scenario rules out a kind that only the wording suggests.
     pub(crate) fn text_in(&self, scenario: &AnyScenario) -> Result<String, FileError> {
-        self.text_with(self.facts(scenario).kind())
+        self.text_with(self.failure(scenario).kind())
     }
 
     fn text_with(&self, kind: Option<ViolationKind>) -> Result<String, FileError> {

@@ -3,10 +3,8 @@
 use super::{Counterexample, FoundBy};
 use crate::protocol::panic_site::recording;
 use crate::protocol::{Act, ClientId, Protocol};
-use crate::scenario::reason_format::is_panic;
 use crate::scenario::unreplayable::remedy;
 use crate::scenario::{DETERMINISTIC, InvariantKind, Scenario};
-use crate::system::Replay;
 use crate::system::replay::replay_all;
 use crate::util::shape::simplified_debug;
 
@@ -18,29 +16,28 @@ impl<P: Protocol> Counterexample<P> {
             return Some(remedy.to_string());
         }
         let hint = self.repeats_inputs(scenario).or_else(|| self.waits_for_timers(scenario));
-        match (
-            hint.or_else(|| self.discards_messages(scenario)),
-            self.panic_site(scenario, &self.reason),
-        ) {
+        let hint = hint.or_else(|| self.discards_messages(scenario));
+
+        let site = self.failure(scenario).is_panic().then(|| self.panic_site(scenario)).flatten();
+        match (hint, site) {
             (Some(hint), Some(site)) => Some(format!("{hint}; {site}")),
             (hint, site) => hint.or(site),
         }
     }
 
-    /// If a replay fails for `reason`, and that is a panic, returns its location. With
-    /// `RUST_BACKTRACE`, the further lines are its backtrace.
-    pub(crate) fn panic_site(&self, scenario: &Scenario<P>, reason: &str) -> Option<String> {
-        if !is_panic(reason) || scenario.runs_programs() {
+    /// If a replay ends in a panic, returns its location. With `RUST_BACKTRACE`, the further lines are
+    /// its backtrace.
+    pub(crate) fn panic_site(&self, scenario: &Scenario<P>) -> Option<String> {
+        if scenario.runs_programs() {
             return None;
         }
-        let (Replay::Breaks { violation, .. }, panics) = recording(|| self.replay(scenario)) else {
-            return None;
-        };
+        let (failure, panics) = recording(|| self.replayed(scenario).failure());
         // The monitor of another invariant may have panicked too.
-        let site = panics.iter().rfind(|site| violation.reason.contains(&site.message))?;
+        let site = failure?.site()?.clone();
+        let panic = panics.iter().rfind(|panic| panic.site == site)?;
         // An async service has the location in its reason.
-        (site.has_backtrace() || !is_async(scenario) && !site.is_in_engine())
-            .then(|| site.to_string())
+        (panic.has_backtrace() || !is_async(scenario) && !site.is_in_engine())
+            .then(|| panic.to_string())
     }
 
     /// Returns the remedy for a violation of `deterministic`.
@@ -112,7 +109,7 @@ impl<P: Protocol> Counterexample<P> {
         let may_repeat = scenario.repeats()
             || matches!(self.found_by, FoundBy::Simulate { .. }) && !scenario.generates_requests();
         let (_, client) = repeating.next().filter(|_| may_repeat)?;
-        let is_once = self.facts(scenario).simulation().repeats() == Some(false);
+        let is_once = self.markers().simulation.repeats() == Some(false);
         let setting = match (scenario.repeats() && !is_once, scenario.retries()) {
             (true, _) => "SimulationConfig::repeats",
             (false, true) => "SimulationConfig::answered",

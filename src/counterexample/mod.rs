@@ -22,16 +22,16 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 
 use crate::protocol::{Embeds, Links, Protocol, Saved, Step};
-use crate::scenario::failure::FailureFacts;
-use crate::scenario::reason_format::{MarkedReason, Markers};
-use crate::scenario::{Scenario, Violation};
+use crate::scenario::failure::needs::Markers;
+use crate::scenario::failure::text::with_markers;
+use crate::scenario::{Failure, Scenario, Violation};
 use crate::shrink::Minimality;
 use crate::simulate::{Rerun, RunId};
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyProtocol, TypedCodec, typed_steps, untyped_steps};
 use crate::util::exact;
 
-pub use crate::scenario::reason_format::ViolationKind;
+pub use crate::scenario::failure::ViolationKind;
 pub use error::{FileError, what_has_changed, what_is_wrong};
 pub use files::{decoded, read, try_to_write, write_atomically, write_to_first_free, write_whole};
 pub use format::Header;
@@ -72,7 +72,8 @@ pub struct Counterexample<P: Protocol = AnyProtocol> {
     /// Empty if there is no violation.
     pub invariant: String,
     /// Why the invariant does not hold. It may end in markers, such as `[with restarts]`, for the
-    /// faults and settings that the failure depends on.
+    /// faults and settings that the failure depends on. A text that would be read as such facts is
+    /// between `[text]` and `[end of text]`.
     pub reason: String,
     /// The engine that found it.
     pub found_by: FoundBy,
@@ -126,6 +127,18 @@ impl<P: Protocol> Counterexample<P> {
         found_by: FoundBy,
         minimality: Minimality,
     ) -> Counterexample<P> {
+        let failure = Failure::from_violation(scenario, &violation);
+        Counterexample::of(scenario, steps, &failure, found_by, minimality)
+    }
+
+    /// Like [`new`](Self::new), in the engine's own terms.
+    pub(crate) fn of(
+        scenario: &Scenario<P>,
+        steps: Vec<Step<P>>,
+        failure: &Failure,
+        found_by: FoundBy,
+        minimality: Minimality,
+    ) -> Counterexample<P> {
         let recorded = scenario.protocol.runtime().for_saving();
         Counterexample {
             format: FORMAT.to_string(),
@@ -137,8 +150,8 @@ impl<P: Protocol> Counterexample<P> {
             nodes: scenario.nodes,
             links: scenario.links,
             protocol: recorded.unwrap_or_else(|| scenario.protocol.clone()),
-            invariant: violation.invariant,
-            reason: violation.reason,
+            invariant: failure.invariant.clone(),
+            reason: failure.to_saved(),
             found_by,
             minimality,
             run: None,
@@ -164,25 +177,27 @@ impl<P: Protocol> Counterexample<P> {
     }
 
     /// Returns the kind of the violation, if it concerns recovery or the fairness of a specification.
-    ///
-    /// This type has only the start of the reason to go by. A replay also knows the kind of the
-    /// invariant, so the wording of a safety violation never changes its result.
     pub fn kind(&self) -> Option<ViolationKind> {
-        MarkedReason::parse(&self.reason).kind()
+        Failure::from_saved(&self.invariant, &self.reason).kind()
     }
 
     /// Returns what the file records of the check that has found it.
     pub(crate) fn markers(&self) -> Markers {
-        MarkedReason::parse(&self.reason).markers
+        Failure::from_saved(&self.invariant, &self.reason).markers()
     }
 
     pub(crate) fn set_markers(&mut self, markers: Markers) {
-        self.reason = MarkedReason { markers, ..MarkedReason::parse(&self.reason) }.to_string();
+        self.reason = with_markers(&self.reason, markers);
     }
 
     /// Returns the failure as the engine describes it.
-    pub(crate) fn facts(&self, scenario: &Scenario<P>) -> FailureFacts {
-        FailureFacts::read(scenario, &self.invariant, &self.reason)
+    pub(crate) fn failure(&self, scenario: &Scenario<P>) -> Failure {
+        Failure::from_saved_in(scenario, &self.invariant, &self.reason)
+    }
+
+    /// Returns the reason as reports show it.
+    pub(crate) fn describe(&self, scenario: &Scenario<P>) -> String {
+        self.failure(scenario).describe(scenario)
     }
 
     /// Returns the number of steps.

@@ -1,5 +1,6 @@
 //! Replays and renders a counterexample in its scenario.
 
+use std::any::{Any, type_name};
 use std::borrow::Cow;
 
 use super::Counterexample;
@@ -9,12 +10,12 @@ use crate::explain::{
     run_to_itf, run_to_svg, to_itf, trace_to_svg, unrecovered_to_itf,
 };
 use crate::protocol::{Act, Links, NodeId, Protocol, Step};
-use crate::scenario::reason_format::{matches_recorded, without_markers};
-use crate::scenario::{DETERMINISTIC, Invariant, InvariantKind, Scenario, Violation};
+use crate::scenario::failure::text::Recorded;
+use crate::scenario::{Failure, Invariant, InvariantKind, Scenario, Violation};
 use crate::simulate::Rerun;
-use crate::system::Replay;
-use crate::system::replay::{ReplayDivergence, replay, replay_all};
-use crate::system::untyped::{AnyScenario, untyped_steps};
+use crate::system::replay::{ReplayDivergence, replay_all, replayed};
+use crate::system::untyped::{AnyProtocol, AnyScenario, untyped_steps};
+use crate::system::{Replay, Replayed};
 
 impl<P: Protocol> Counterexample<P> {
     /// Returns `scenario` with the file's configuration, cluster size and links.
@@ -29,21 +30,27 @@ impl<P: Protocol> Counterexample<P> {
     }
 
     fn with_recorded_faults<'s>(&self, scenario: &'s Scenario<P>) -> Cow<'s, Scenario<P>> {
-        self.facts(scenario).for_replay(scenario)
+        self.failure(scenario).for_replay(scenario)
     }
 
     /// Replays the steps exactly until the invariant is violated, or repeats the run.
     pub fn replay(&self, scenario: &Scenario<P>) -> Replay<P> {
-        match &self.run {
-            Some(run) => self.replay_run(run, &scenario.erased()).typed(),
-            None => replay(&self.with_recorded_faults(scenario), &self.steps, self.target()),
+        self.replayed(scenario).to_replay()
+    }
+
+    /// Like [`replay`](Self::replay), in the engine's own terms.
+    pub(crate) fn replayed(&self, scenario: &Scenario<P>) -> Replayed {
+        if let Some(run) = &self.run {
+            return self.replay_run(run, &scenario.erased());
         }
+        let scenario = self.with_recorded_faults(scenario);
+        replayed(&scenario.erased(), &untyped_steps(&self.steps), self.target())
     }
 
     /// A stalled run has no steps, so its inputs are only the same while their strategy is.
-    fn replay_run(&self, run: &Rerun, scenario: &AnyScenario) -> Replay {
+    fn replay_run(&self, run: &Rerun, scenario: &AnyScenario) -> Replayed {
         let replay = run.replay(scenario, &self.invariant);
-        let is_same = matches!(&replay, Replay::Breaks { steps, violation } if self.is_as_recorded(*steps, violation));
+        let is_same = matches!(&replay, Replayed::Fails { steps, failure } if self.has_recorded(*steps, failure));
         let recorded = self.markers().inputs;
         if is_same || recorded.is_none() || recorded == scenario.inputs_digest(run.key().streams())
         {
@@ -52,7 +59,7 @@ impl<P: Protocol> Counterexample<P> {
         let why = "the strategy of `random_inputs` has changed, and a stalled run needs the one that it \
                    was saved with: find the stall again, or remove the file";
         let (step, why) = (Step::new(NodeId(0), Act::Tick), why.to_string());
-        Replay::WentAnotherWay(Box::new(ReplayDivergence { at: 0, step, why, enabled: Vec::new() }))
+        Replayed::Diverges(Box::new(ReplayDivergence { at: 0, step, why, enabled: Vec::new() }))
     }
 
     /// Returns the invariant to check, or `None` to check all.
@@ -71,12 +78,24 @@ impl<P: Protocol> Counterexample<P> {
 
     /// Returns whether a violation after `steps` steps matches the recorded length and reason.
     pub fn is_as_recorded(&self, steps: usize, violation: &Violation) -> bool {
-        // A nondeterministic handler gives a different reason each time.
-        let is_impure = |invariant: &str| invariant == DETERMINISTIC;
-        steps == self.length()
-            && (matches_recorded(&violation.reason, &self.reason)
-                || violation.reason == abbreviate(without_markers(&self.reason))
-                || is_impure(&self.invariant) && is_impure(&violation.invariant))
+        self.has_recorded(steps, &Failure::from_violation_of(&self.protocol, violation))
+    }
+
+    /// Like [`is_as_recorded`](Self::is_as_recorded), in the engine's own terms.
+    pub(crate) fn has_recorded(&self, steps: usize, failure: &Failure) -> bool {
+        let Counterexample { invariant, reason, .. } = self;
+        let recorded = Recorded { invariant, reason, is_bundled: self.is_of_bundled_model() };
+        steps == self.length() && recorded.matches(failure, abbreviate)
+    }
+
+    /// Returns whether one of splitbrain's own crates has the protocol, and a catalog the scenario.
+    /// The name of a model would not do, because a user's may be the same.
+    fn is_of_bundled_model(&self) -> bool {
+        let erased = (&self.protocol as &dyn Any).downcast_ref::<AnyProtocol>();
+        let protocol = erased.map_or(type_name::<P>(), AnyProtocol::type_name);
+        // The protocols of services and programs wrap the user's code.
+        let is_runtime = self.protocol.runtime().needs_one_thread();
+        protocol.starts_with("splitbrain_") && !is_runtime && self.model != self.scenario
     }
 
     /// Renders the trace. For a run, only the end is shown in full.
@@ -110,7 +129,7 @@ impl<P: Protocol> Counterexample<P> {
     /// Returns the faults, events, messages and log lines of a counterexample of real programs.
     /// Returns `None` for a state machine or an endless run, which [`render`](Self::render) shows.
     pub fn timeline(&self, scenario: &Scenario<P>) -> Option<Timeline> {
-        scenario.profile().rows.filter(|_| self.facts(scenario).kind().is_none())?;
+        scenario.profile().rows.filter(|_| self.failure(scenario).kind().is_none())?;
         let scenario = &scenario.erased();
         Some(match &self.run {
             Some(run) => Timeline::from_stall(scenario, run, &self.invariant),
@@ -134,11 +153,17 @@ impl<P: Protocol> Counterexample<P> {
 impl Counterexample {
     /// Returns the file of a replay that has a violation after this many `steps`.
     #[inline]
-    pub(crate) fn ending_at(&self, steps: usize, violation: Violation) -> Counterexample {
-        let Violation { invariant, reason } = violation;
-        let mut file = Counterexample { invariant, reason, ..self.clone() };
+    pub(crate) fn ending_at(&self, steps: usize, failure: &Failure) -> Counterexample {
+        let mut file = self.with_failure(failure);
         file.steps.truncate(steps);
         file
+    }
+
+    /// Returns a copy that records another failure.
+    #[inline]
+    pub(crate) fn with_failure(&self, failure: &Failure) -> Counterexample {
+        let (invariant, reason) = (failure.invariant.clone(), failure.to_saved());
+        Counterexample { invariant, reason, ..self.clone() }
     }
 
     /// Returns the file for the links of `scenario`, and for the nodes that it has gained.
@@ -146,7 +171,7 @@ impl Counterexample {
     /// The file keeps all that it needs: more nodes than the scenario has, and its faults. It also
     /// keeps a smaller cluster that the scenario allows, since shrinking may have produced that.
     #[inline]
-    pub(crate) fn moved_to(&self, scenario: &Scenario<super::AnyProtocol>) -> Counterexample {
+    pub(crate) fn moved_to(&self, scenario: &Scenario<AnyProtocol>) -> Counterexample {
         // Set links and `converges` lose messages without a step, so other links could hide the loss.
         let kind = scenario.find_invariant(&self.invariant).map(Invariant::kind);
         let keeps_links = self.links == Links::Set || kind == Some(InvariantKind::Converges);

@@ -7,7 +7,7 @@ use crate::explain::renderer::render_from;
 use crate::protocol::cuts::Cuts;
 use crate::protocol::node::try_user_code;
 use crate::recovery::{FailingRun, UnfinishedRun};
-use crate::scenario::Violation;
+use crate::scenario::Failure;
 use crate::scenario::facts::UndecidedRun;
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyInvariant, AnyScenario, AnyStep};
@@ -26,7 +26,7 @@ pub(crate) struct Unrecovered {
     /// loop.
     pub(crate) loop_start: Option<usize>,
     /// The violation.
-    pub(crate) violation: Violation,
+    pub(crate) violation: Failure,
     /// Annotations, each with the number of steps that precede it.
     pub(crate) remarks: Vec<(usize, String)>,
     /// The continuation, as the check of recovery has found it.
@@ -75,7 +75,7 @@ impl Unrecovered {
         Some(Unrecovered { steps, trace_len, loop_start, violation, remarks, run })
     }
 
-    fn of_lasso(trace: &[AnyStep], prefix: usize, violation: Violation) -> Unrecovered {
+    fn of_lasso(trace: &[AnyStep], prefix: usize, violation: Failure) -> Unrecovered {
         let trace_len = trace.len();
         let remarks = if prefix == trace_len {
             vec![(trace_len, "the behaviour stutters forever".to_string())]
@@ -142,7 +142,7 @@ pub(crate) fn render_undecided(
         run.loop_start
             .map(|start| (trace.len() + start, "the following steps can repeat".to_string())),
     );
-    let end = match run.reason.as_str() {
+    let end = match run.reason.to_string().as_str() {
         "" => format!("the check gives up here: `{invariant}` holds, but may be lost later"),
         reason => format!("the check gives up here: {}", scenario.with_node_names(reason)),
     };

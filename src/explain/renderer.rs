@@ -10,7 +10,6 @@ use crate::explain::rendered::{Ending, RenderedStep, RenderedTrace, Sent, StepKi
 use crate::explain::step_words::at_node;
 use crate::protocol::{Links, NodeId, Protocol, StateView};
 use crate::recovery::FailingRun;
-use crate::scenario::reason_format::escape_controls;
 use crate::system::replay::{replay, try_step, without_monitors};
 use crate::system::sent_messages::SentMessages;
 use crate::system::starts::{initial_choices, initial_step_count};
@@ -18,7 +17,7 @@ use crate::system::untyped::{AnyAct, AnyNode, AnyOutbox, AnyScenario, AnyStep, A
 use crate::system::{Replay, SearchState, Start};
 use crate::util::changes::{ARROW, ParseCache, ParsedDebug, TRACE_WIDTH, WHOLE_STATE};
 use crate::util::shape::simplified_debug;
-use crate::util::words::pluralize;
+use crate::util::words::{escape_controls, pluralize};
 
 /// A rendered trace, with what its released type has no field for.
 pub(super) struct Rendering {
@@ -129,9 +128,9 @@ pub(super) fn ending(scenario: &AnyScenario, outcome: Replay, starts: usize) -> 
             let description = scenario.description_of(&violation.invariant).unwrap_or_default();
             Ending::Breaks {
                 step: steps,
+                reason: scenario.reason_of(&violation),
                 invariant: violation.invariant,
                 sentence: description.to_string(),
-                reason: scenario.with_node_names(&violation.reason),
             }
         }
         Replay::RanToEnd => Ending::RanToEnd,

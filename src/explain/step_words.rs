@@ -3,8 +3,8 @@
 use crate::explain::notation::push_unique;
 use crate::explain::rendered::{RenderedStep, RenderedTrace, Sent};
 use crate::protocol::NodeId;
-use crate::scenario::reason_format::escape_controls;
 use crate::util::shape::split_at_quotes;
+use crate::util::words::escape_controls;
 
 impl RenderedTrace {
     /// Returns one line per step, with what it changed, sent and emitted: `  3  n1: deliver

@@ -4,28 +4,26 @@
 use std::collections::BTreeSet;
 
 use crate::explore::findings::Findings;
-use crate::explore::reference::WEIGHTS;
-use crate::explore::reference::state_bytes;
+use crate::explore::reference::{WEIGHTS, state_bytes};
 use crate::explore::{Exploration, Found, Limits};
 use crate::observer::Observer;
 use crate::protocol::Protocol;
-use crate::scenario::{DETERMINISTIC, InvariantKind};
-use crate::simulate::campaign::kinds::kind_of;
+use crate::scenario::failure::identity::Identity;
+use crate::scenario::{DETERMINISTIC, Failure, InvariantKind};
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
-use crate::system::{LivenessViolation, ReachedBy, SearchTree, Start, replay};
+use crate::system::{LastStep, LivenessViolation, ReachedBy, SearchTree, Start, replay};
 use crate::util::lists::collect_by_insert;
 use crate::util::shape::{Shape, simplified_debug};
 
-/// What distinguishes counterexamples: the reason without its values, and the kinds of step.
+/// What distinguishes counterexamples: the identity of the failure, and the kinds of step.
 struct CounterexampleKind {
-    reason: String,
+    identity: Identity,
     steps: BTreeSet<String>,
 }
 
 /// The distinct counterexamples found so far.
 struct DistinctCounterexamples<'a> {
     scenario: &'a AnyScenario,
-    invariant: &'a str,
     kinds: Vec<CounterexampleKind>,
     found: Vec<Found>,
 }
@@ -80,19 +78,30 @@ pub(super) fn distinct_counterexamples(
         ));
     }
     let prefix = replay::prefix(scenario)?;
-    let mut distinct =
-        DistinctCounterexamples { scenario, invariant, kinds: Vec::new(), found: Vec::new() };
-    if let Some(Found { reason, trace, .. }) = known {
-        distinct.record(&reason, trace);
+    let mut distinct = DistinctCounterexamples { scenario, kinds: Vec::new(), found: Vec::new() };
+    if let Some(found) = known {
+        // Only a replay has the site of a panic.
+        let failure = replay::replayed(scenario, &found.trace, Some(invariant)).failure();
+        let failure =
+            failure.unwrap_or_else(|| Failure::from_violation(scenario, &found.violation()));
+        distinct.record(&failure, found.trace);
     }
     let mut visited = SearchTree::default();
     let mut stop_reason = None;
-    for Start { steps, state, in_constraint, .. } in Start::of_search(scenario, &prefix) {
+    for Start { steps, state, observations, in_constraint, twins } in
+        Start::of_search(scenario, &prefix)
+    {
         let start = [&prefix[..], &steps].concat();
-        match state.violation(scenario, None, Some(invariant)) {
-            Some(violation) => distinct.record(&violation.reason, start),
-            None if in_constraint => _ = visited.add(state, ReachedBy::Prefix(start)),
+        match state.failure(scenario, LastStep::start(&observations), Some(invariant)) {
+            Some(failure) => distinct.record(&failure, start),
+            None if in_constraint => _ = visited.add(state.clone(), ReachedBy::Prefix(start)),
             None => {}
+        }
+        for (steps, panic) in twins {
+            let last = LastStep { node: None, panic: Some(&panic) };
+            if let Some(failure) = state.failure(scenario, last, Some(invariant)) {
+                distinct.record(&failure, steps);
+            }
         }
     }
     let mut out = scenario.outbox();
@@ -121,11 +130,12 @@ pub(super) fn distinct_counterexamples(
         }
         let state = visited.state(index).clone();
         for act in state.acts(scenario, &mut findings.cut) {
-            state.outcomes(scenario, &act, &mut out, |step, next, _| {
-                match next.violation(scenario, Some(step.node), Some(invariant)) {
-                    Some(violation) => {
+            state.outcomes(scenario, &act, &mut out, |step, next, (observations, _)| {
+                let last = LastStep::at(step.node, observations.panicked.as_ref());
+                match next.failure(scenario, last, Some(invariant)) {
+                    Some(failure) => {
                         let trace = [visited.path_to(index), vec![step]].concat();
-                        distinct.record(&violation.reason, trace);
+                        distinct.record(&failure, trace);
                     }
                     None if next.panicked.is_none() && scenario.includes(&next.world) => {
                         visited.add(next, ReachedBy::Step(index, step));
@@ -143,18 +153,16 @@ pub(super) fn distinct_counterexamples(
 impl DistinctCounterexamples<'_> {
     /// Records a counterexample, unless a known one has the same kind of reason and a subset of its
     /// kinds of step.
-    fn record(&mut self, reason: &str, trace: Vec<AnyStep>) {
+    fn record(&mut self, failure: &Failure, trace: Vec<AnyStep>) {
         let steps: BTreeSet<String> =
             collect_by_insert(trace.iter().map(|step| self.kind_of(step)));
-        let kind = CounterexampleKind { reason: kind_of(reason, self.scenario), steps };
+        let kind = CounterexampleKind { identity: failure.identity(self.scenario), steps };
         let is_known = |known: &CounterexampleKind| {
-            known.reason == kind.reason && known.steps.is_subset(&kind.steps)
+            known.identity.matches(&kind.identity) && known.steps.is_subset(&kind.steps)
         };
         if !self.kinds.iter().any(is_known) {
             self.kinds.push(kind);
-            let invariant = self.invariant.to_string();
-            let reason = reason.to_string();
-            self.found.push(Found { invariant, reason, trace });
+            self.found.push(Found::of(failure, trace));
         }
     }
 

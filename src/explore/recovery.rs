@@ -16,7 +16,7 @@ use crate::recovery::{Batching, Origin, OriginVisitor, Recovery, RecoveryResult,
 use crate::scenario::audit::KnownViolation;
 use crate::scenario::facts::{RecoveryBound, StopReason, UndecidedRun};
 use crate::scenario::verdict::Omission;
-use crate::scenario::{Scope, Violation};
+use crate::scenario::{Failure, Scope};
 use crate::system::search_state::initial_monitors;
 use crate::system::untyped::{AnyInvariant, AnyScenario, AnyStep};
 use crate::system::{SearchState, Start};
@@ -28,9 +28,9 @@ const STATE_WORK: u64 = 20;
 #[derive(Default)]
 pub(super) struct RecoveryResults {
     /// The violated invariants, each with the steps up to the state in which faults stop.
-    pub(super) found: Vec<(Violation, Vec<AnyStep>)>,
+    pub(super) found: Vec<(Failure, Vec<AnyStep>)>,
     /// The violations that were set aside.
-    pub(super) known: Vec<Violation>,
+    pub(super) known: Vec<Failure>,
     /// The invariants that hold, each with the most timeouts that recovery takes.
     pub(super) within: Vec<(&'static str, u32)>,
     /// What was shown of each `recovers` and `converges` invariant that holds, and under which

@@ -15,9 +15,11 @@ use crate::explore::{Exploration, Limits, SearchStats};
 use crate::observer::Observer;
 use crate::protocol::{Chooser, Protocol, Step};
 use crate::recovery::{Origin, OriginVisitor};
-use crate::scenario::{Bound, DETERMINISTIC, Scenario, Violation};
+use crate::scenario::{Bound, DETERMINISTIC, Failure, Scenario};
 use crate::system::untyped::{AnyNode, AnyOutbox, AnyProtocol, AnyScenario, AnyStep, typed_steps};
-use crate::system::{Answer, Observations, SearchState, Start, Unaccepted, UnchangedMonitors};
+use crate::system::{
+    Answer, LastStep, Observations, SearchState, Start, Unaccepted, UnchangedMonitors,
+};
 
 #[doc(hidden, no_inline)]
 pub use crate::compat::reference::*;
@@ -88,12 +90,14 @@ impl<'a> Search<'a> for ReferenceSearch<'a> {
             findings: Findings::new(scenario),
         };
 
-        for Start { steps, state, observations, in_constraint } in
-            Start::of_search(scenario, prefix)
-        {
+        for start in Start::of_search(scenario, prefix) {
+            for (failure, steps) in start.failures(scenario) {
+                search.findings.record_initial(vec![failure], steps);
+            }
+
+            let Start { steps, state, observations, in_constraint, .. } = start;
             search.findings.record(0, &observations);
             search.unchanged.update(&state.watches);
-            search.findings.record_initial(state.violations(scenario, None), &steps);
             if in_constraint {
                 search.starts.push(steps);
                 search.insert(state, Parent::NONE, 0);
@@ -220,18 +224,19 @@ impl ReferenceSearch<'_> {
         }
 
         let mut parent = Parent { state: index as u32, successor: 0 };
-        let is_impurity = |(found, _): &(Violation, _)| found.invariant == DETERMINISTIC;
+        let is_impurity = |(found, _): &(Failure, _)| found.invariant == DETERMINISTIC;
         for act in acts {
             // The first outcome of each handler is computed twice, until one has differed.
             let mut check_purity =
                 act.act.is_handled() && !self.findings.found.iter().any(is_impurity);
             state.outcomes(scenario, &act, out, |step, next, (observations, outbox)| {
                 if std::mem::take(&mut check_purity)
-                    && let Some(mismatch) = self.second_call_differs(&state, &step, &next, outbox)
+                    && let Some(mismatch) =
+                        self.second_call_differs(&state, &step, (&next, &observations), outbox)
                 {
                     let mut trace = self.trace_to(index);
                     trace.push(act.clone());
-                    self.findings.found.push((Violation::nondeterminism(&act, &mismatch), trace));
+                    self.findings.found.push((Failure::of_nondeterminism(&act, &mismatch), trace));
                 }
                 self.check_and_store(parent, depth + 1, &step, next, &observations);
                 parent.successor += 1;
@@ -271,7 +276,9 @@ impl ReferenceSearch<'_> {
 
         // A state beyond the constraint is checked too, though it is never expanded.
         let mut is_known = false;
-        for violation in next.violations(scenario, Some(step.node)) {
+        for violation in
+            next.failures(scenario, LastStep::at(step.node, observations.panicked.as_ref()))
+        {
             is_known |= self.findings.sets_aside(&violation);
             if self.findings.is_new(&violation) {
                 let mut trace = self.trace_to(from);
@@ -310,7 +317,7 @@ impl ReferenceSearch<'_> {
         &mut self,
         state: &SearchState,
         step: &AnyStep,
-        next: &SearchState,
+        (next, observations): (&SearchState, &Observations),
         outbox: &AnyOutbox,
     ) -> Option<String> {
         let me = step.node;
@@ -329,8 +336,7 @@ impl ReferenceSearch<'_> {
         let second = Answer::capture(&node, panicked.as_ref(), second_outbox);
 
         // A panic in a goal is not part of the handler's result.
-        let panicked = next.panicked.as_ref().map(|(_, panicked)| panicked);
-        let panicked = panicked.filter(|panicked| panicked.is_from_handler());
+        let panicked = observations.panicked.as_ref().filter(|panic| panic.goal.is_none());
         let first = Answer::capture(&next.world.nodes[me.index()], panicked, outbox);
         (first != second).then(|| first.diff(&second))
     }

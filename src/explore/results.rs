@@ -8,9 +8,9 @@ use crate::explore::coverage::Coverage;
 use crate::protocol::{Protocol, Step};
 use crate::scenario::facts::{Facts, Note, Reduction};
 use crate::scenario::verdict::{Evidence, Verdict};
-use crate::scenario::{Bound, DETERMINISTIC, InvariantKind, Violation};
+use crate::scenario::{Bound, DETERMINISTIC, Failure, InvariantKind, Violation};
 use crate::system::replay::{Replay, is_within_bounds, replay};
-use crate::system::untyped::{AnyProtocol, AnyScenario, ConvertSteps};
+use crate::system::untyped::{AnyProtocol, AnyScenario, AnyStep, ConvertSteps};
 
 /// A violation, with a shortest trace that leads to it.
 #[doc(alias = "counterexample")]
@@ -178,6 +178,11 @@ impl<P: Protocol> Found<P> {
 }
 
 impl Found {
+    pub(super) fn of(failure: &Failure, trace: Vec<AnyStep>) -> Found {
+        let Violation { invariant, reason } = failure.to_violation();
+        Found { invariant, reason, trace }
+    }
+
     pub(crate) fn violation(&self) -> Violation {
         Violation { invariant: self.invariant.clone(), reason: self.reason.clone() }
     }

@@ -28,7 +28,7 @@ use crate::explore::transition_worker::TransitionWorker;
 use crate::protocol::node::try_user_code;
 use crate::protocol::{NodeId, StateList, StoredStates};
 use crate::system::untyped::{AnyScenario, AnyStep};
-use crate::system::{Labeller, SearchState};
+use crate::system::{Labeller, LastStep, SearchState};
 use crate::util::offset_index::OffsetIndex;
 use crate::util::parallel::{WorkQueue, for_each, on_threads};
 
@@ -516,7 +516,7 @@ impl StateChunk {
             (worker.enter(&self.list, candidate.range.start))
                 .map_err(|reason| ChunkBailout::Failure(parent.state as usize, reason))?;
             let state = &worker.current;
-            let violations = state.violations(scenario, Some(NodeId(0)));
+            let violations = state.failures(scenario, LastStep::at(NodeId(0), None));
             if violations.iter().any(|violation| findings.is_new(violation)) {
                 return Err(ChunkBailout::Finding);
             }

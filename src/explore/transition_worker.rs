@@ -1,11 +1,10 @@
 //! What one thread of the search for transition systems does with a state and its successors.
 
 use crate::explore::mapped_steps::MappedSteps;
-use crate::protocol::NodeId;
 use crate::protocol::node::try_user_code;
 use crate::protocol::watchdog::{Call, Cause};
-use crate::protocol::{Protocol, StateExpander, StateList, StoredStates};
-use crate::scenario::{Scope, Violation};
+use crate::protocol::{NodeId, Protocol, StateExpander, StateList, StoredStates};
+use crate::scenario::{Failure, Scope};
 use crate::system::SearchState;
 use crate::system::untyped::{AnyInvariant, AnyScenario};
 
@@ -60,7 +59,7 @@ impl<'a> TransitionWorker<'a> {
         let _call =
             Call::begin(&self.scenario.protocol, (NodeId(0), NodeId(0)), Cause::Transitions, &());
         Ok(try_user_code(|| self.expander.expand(stored, index))
-            .map_err(|panic| panic.0)?
+            .map_err(|panic| panic.message)?
             .ok_or(IMPURE)?)
     }
 
@@ -116,7 +115,7 @@ impl<'a> TransitionWorker<'a> {
     pub(super) fn list_actions(&mut self) -> Result<(), String> {
         let node = self.current.world.nodes[0].make_mut().state.as_any_mut();
         match try_user_code(|| self.expander.set_timers(node)) {
-            Err(panic) if self.scenario.includes(&self.current.world) => Err(panic.0),
+            Err(panic) if self.scenario.includes(&self.current.world) => Err(panic.message),
             Ok(()) | Err(_) => Ok(()),
         }
     }
@@ -133,7 +132,7 @@ impl<'a> TransitionWorker<'a> {
         targets_from: Option<usize>,
         steps: &mut MappedSteps,
         unchanged: &mut Vec<usize>,
-    ) -> Vec<(Violation, usize)> {
+    ) -> Vec<(Failure, usize)> {
         let node = self.current.world.nodes[0].make_mut().state.as_any_mut();
         self.expander.read(stored.list(), stored.offset(index), node);
         steps.start_from(self.scenario, &self.current);

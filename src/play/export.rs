@@ -9,10 +9,10 @@ use super::{Detail, LONG_RUN, Menu, PAGE, Play, PlayPosition, Recording};
 use crate::counterexample::{Counterexample, FoundBy};
 use crate::explain::Timeline;
 use crate::protocol::{Act, Links};
-use crate::scenario::Violation;
+use crate::scenario::Failure;
 use crate::shrink::Minimality;
 use crate::system::untyped::AnyStep;
-use crate::system::{LivenessViolation, SearchState};
+use crate::system::{LastStep, LivenessViolation, SearchState};
 
 /// The data in a standalone page.
 #[derive(Serialize)]
@@ -61,7 +61,7 @@ impl Play {
         let unrecovered = self.unrecovered_by(&steps);
         let unrecovered = unrecovered.map(|run| (self.recorded.len(), run.violation.clone()));
         for (step, found) in self.first_violations(&steps).0.into_iter().chain(unrecovered) {
-            violations.push((step, found.invariant, self.scenario.with_node_names(&found.reason)));
+            violations.push((step, found.invariant.clone(), found.describe(&self.scenario)));
         }
         let reason = violations.last().map_or("", |(_, _, reason)| reason);
         let trace = [&self.start_steps[..], &steps].concat();
@@ -90,21 +90,21 @@ impl Play {
                 Some((steps.len(), self.liveness_violation(&steps, &state, is_suspect)?))
             }),
         };
-        let (length, violation) = ends.unwrap_or((steps.len(), Violation::none()));
+        let (length, violation) = ends.unwrap_or((steps.len(), Failure::none()));
         steps.truncate(length);
         self.file([&self.start_steps[..], &steps].concat(), violation)
     }
 
     /// Returns the first violation of each invariant with the number of its step, and the last state.
-    fn first_violations(&self, steps: &[AnyStep]) -> (Vec<(usize, Violation)>, SearchState) {
+    fn first_violations(&self, steps: &[AnyStep]) -> (Vec<(usize, Failure)>, SearchState) {
         let mut state = self.initial_state(&self.scenario);
         let mut out = self.scenario.outbox();
-        let mut violations: Vec<(usize, Violation)> = Vec::new();
+        let mut violations: Vec<(usize, Failure)> = Vec::new();
         for taken in 0..=steps.len() {
             if let Some(step) = taken.checked_sub(1).and_then(|last| steps.get(last)) {
                 state.take(&self.scenario, step, &mut out);
             }
-            for violation in state.violations(&self.scenario, None) {
+            for violation in state.failures(&self.scenario, LastStep::UNKNOWN) {
                 if violations.iter().all(|(_, other)| other.invariant != violation.invariant) {
                     violations.push((taken, violation));
                 }
@@ -114,14 +114,14 @@ impl Play {
     }
 
     /// Serializes the steps as a counterexample file, if the protocol is serializable.
-    pub(super) fn file(&self, mut steps: Vec<AnyStep>, violation: Violation) -> Option<String> {
+    pub(super) fn file(&self, mut steps: Vec<AnyStep>, violation: Failure) -> Option<String> {
         // A run that does not recover shows its losses. On set links they change nothing, and files
         // have none.
         if self.scenario.links == Links::Set {
             steps.retain(|step| !matches!(step.act, Act::Drop { .. }));
         }
         let minimality = Minimality::AsFound;
-        let file = Counterexample::new(&self.scenario, steps, violation, FoundBy::Hand, minimality);
+        let file = Counterexample::of(&self.scenario, steps, &violation, FoundBy::Hand, minimality);
         self.scenario.protocol.has_codec().then(|| file.text().ok())?
     }
 
@@ -132,7 +132,7 @@ impl Play {
         steps: &[AnyStep],
         state: &SearchState,
         is_suspect: &dyn Fn(&str) -> bool,
-    ) -> Option<Violation> {
+    ) -> Option<Failure> {
         let trace = [&self.start_steps[..], steps].concat();
         self.scenario.invariants.iter().filter(|it| is_suspect(it.name)).find_map(|invariant| {
             let name = Some(invariant.name);

@@ -38,7 +38,7 @@ use crate::explain::renderer::Renderer;
 use crate::explore::{Limits, explore, reach};
 use crate::observer::Observer;
 use crate::protocol::{Protocol, Step};
-use crate::scenario::{Scenario, Violation};
+use crate::scenario::{Failure, Scenario};
 use crate::system::causality::{CausalStep, causes, conflicting_steps};
 use crate::system::replay::without_monitors;
 use crate::system::starts::initial_step_count;
@@ -229,11 +229,11 @@ impl Play {
 
         // No single state shows a failure to recover, so the last recorded step reports it.
         if let Some(run) = self.unrecovered_by(steps) {
-            let Violation { invariant, reason } = &run.violation;
             let last = self.recorded.len().checked_sub(skipped + 1);
             let last = last.and_then(|last| effects.get_mut(last));
             let violations = last.map_or(&mut violations, |last| &mut last.broken);
-            violations.push((invariant.clone(), self.scenario.with_node_names(reason)));
+            violations
+                .push((run.violation.invariant.clone(), run.violation.describe(&self.scenario)));
         }
         Replayed { cards, state_views, steps_in_full, violations, effects }
     }
@@ -345,7 +345,8 @@ impl Play {
         let property = self.scenario.find_invariant(target);
         let codes = encode(&found.trace);
         let file = if property.is_some_and(|property| self.needs_search(property)) {
-            self.file(found.trace, Violation { invariant: found.invariant, reason: found.reason })
+            let failure = Failure::from_violation(&self.scenario, &found.violation());
+            self.file(found.trace, failure)
         } else {
             None
         };

@@ -6,8 +6,8 @@ use crate::explain::renderer::Renderer;
 use crate::explain::{RenderedStep, Sent};
 use crate::protocol::node::try_user_code;
 use crate::protocol::{NodeId, Protocol};
-use crate::system::SearchState;
 use crate::system::untyped::AnyStep;
+use crate::system::{LastStep, SearchState};
 use crate::util::shape::Shape;
 
 /// The number of items that a card shows of each collection in a long run.
@@ -123,11 +123,7 @@ impl<'a> PlayPosition<'a> {
     }
 
     pub(super) fn violations(&self, play: &Play) -> Vec<(String, String)> {
-        let violations = self.state.violations(&play.scenario, None).into_iter();
-        violations
-            .map(|violation| {
-                (violation.invariant, play.scenario.with_node_names(&violation.reason))
-            })
-            .collect()
+        let failures = self.state.failures(&play.scenario, LastStep::UNKNOWN).into_iter();
+        failures.map(|it| (it.invariant.clone(), it.describe(&play.scenario))).collect()
     }
 }

@@ -20,7 +20,7 @@ pub struct Cuts {
 impl Cuts {
     /// The largest cluster whose links can stay cut.
     pub(crate) const MAX_NODES: usize = NodeSet::BITS as usize;
-    // `reason_format` reads these, so they are frozen.
+    // Saved reasons contain these, so they are frozen.
     pub(crate) const ONE_WAY: &str = "→";
     pub(crate) const BOTH_WAYS: &str = "↔";
 

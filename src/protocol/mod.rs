@@ -55,6 +55,7 @@ pub(crate) use connections::Connections;
 pub(crate) use label::Label;
 pub(crate) use mailbox::{Envelope, Links, Mailbox};
 pub(crate) use node::{Node, Occurrence, Panicked};
+pub(crate) use panic_site::Panic;
 pub(crate) use random_inputs::RandomInputs;
 pub(crate) use runtime::RuntimeHooks;
 pub(crate) use shared::Shared;

@@ -15,16 +15,10 @@ use crate::protocol::adapters::incarnation::Restarting;
 use crate::protocol::adapters::usage::Usage;
 use crate::protocol::connections::Outage;
 use crate::protocol::hidden_panics::{self, Outcome};
-use crate::protocol::panic_site::{self, message_of};
+use crate::protocol::panic_site::{self, Panic};
 use crate::protocol::watchdog::{Call, Cause};
 use crate::protocol::{Delay, NodeId, Outbox, Protocol};
 use crate::util::shape::leading_name;
-
-// Saved reasons contain these markers, so they are frozen. `Panicked` is a released type, and
-// has no other place for the source of a panic.
-const GOAL_PANIC: &str = "the goal `";
-pub(crate) const HANDLER_PANIC: &str = "'s handler panicked: ";
-pub(crate) const SYSTEM_PANIC: &str = "the transition system panicked: ";
 
 /// A node as invariants and goals see it: its state, timers, clock, and whether it is up.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -81,44 +75,6 @@ pub(crate) enum Knockout {
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Panicked(pub String);
 
-impl Panicked {
-    /// Attributes a panic to `goal`.
-    pub(crate) fn of_goal(goal: &str, Panicked(message): &Panicked) -> Panicked {
-        Panicked(format!("{GOAL_PANIC}{goal}` panicked: {message}"))
-    }
-
-    /// Returns the reason of the violation, for a panic at `node`.
-    pub(crate) fn reason(&self, node: NodeId) -> String {
-        let Panicked(message) = self;
-        if self.is_from_handler() {
-            format!("{node}{HANDLER_PANIC}{message}")
-        } else {
-            message.clone()
-        }
-    }
-
-    /// Like [`reason`](Self::reason), but names no node if `protocol` is a transition system.
-    pub(crate) fn reason_in(&self, protocol: &impl Protocol, node: NodeId) -> String {
-        if self.is_from_handler() && protocol.as_transitions().is_some() {
-            format!("{SYSTEM_PANIC}{}", self.0)
-        } else {
-            self.reason(node)
-        }
-    }
-
-    /// Like [`reason`](Self::reason) for the last panic of this thread, with its location. Such a
-    /// reason must not be saved.
-    pub(crate) fn located_reason(&self, node: NodeId) -> String {
-        let at = panicked_at().map(|(file, line)| format!(" (at {file}:{line})"));
-        self.reason(node) + &at.unwrap_or_default()
-    }
-
-    /// Whether a handler panicked, as opposed to a goal.
-    pub(crate) fn is_from_handler(&self) -> bool {
-        !self.0.starts_with(GOAL_PANIC)
-    }
-}
-
 impl<P: Protocol> Node<P> {
     /// Returns a running node without a clock.
     pub(crate) fn without_timers(state: P::State) -> Node<P> {
@@ -131,7 +87,7 @@ impl<P: Protocol> Node<P> {
         me: NodeId,
         clock: Option<u64>,
         out: &mut Outbox<P>,
-    ) -> Result<Node<P>, Panicked> {
+    ) -> Result<Node<P>, Panic> {
         catch_panic(|| Node::init(protocol, me, clock, out))
     }
 
@@ -158,7 +114,7 @@ impl<P: Protocol> Node<P> {
         me: NodeId,
         occurrence: Occurrence<P>,
         out: &mut Outbox<P>,
-    ) -> Result<(), Panicked> {
+    ) -> Result<(), Panic> {
         catch_panic(|| self.handle(protocol, me, occurrence, out))
     }
 
@@ -436,7 +392,7 @@ fn set_in_user_code(now: bool) -> bool {
 
 /// Runs `f`, and returns a panic in user code as an error. Other panics and interrupts keep
 /// unwinding. Every search and replay passes through here, so this is where they are interrupted.
-pub(crate) fn catch_panic<T>(f: impl FnOnce() -> T) -> Result<T, Panicked> {
+pub(crate) fn catch_panic<T>(f: impl FnOnce() -> T) -> Result<T, Panic> {
     interrupt::poll();
     silence_panics();
     let outer = IN_USER_CODE.get();
@@ -473,14 +429,17 @@ pub fn delegate(work: &mut (dyn FnMut() + Send), elsewhere: &mut Delegate<'_>) {
         PRINTS_PANICS.set(prints_panics);
         panic_site::replace_recorded(sites.take());
         let result = usage.observe(|| panic::catch_unwind(AssertUnwindSafe(&mut *work)));
-        panicked = result.err().map(|payload| (payload, PANICKED_AT.take()));
+        panicked = result
+            .err()
+            .map(|payload| (payload, PANICKED_AT.take(), panic_site::replace_last(None)));
         sites = panic_site::replace_recorded(None);
     });
 
     panic_site::replace_recorded(sites);
     usage.record();
-    if let Some((payload, location)) = panicked {
+    if let Some((payload, location, last)) = panicked {
         PANICKED_AT.set(location);
+        panic_site::replace_last(last);
         panic::resume_unwind(payload);
     }
 }
@@ -488,7 +447,7 @@ pub fn delegate(work: &mut (dyn FnMut() + Send), elsewhere: &mut Delegate<'_>) {
 type Delegate<'a> = dyn FnMut(&mut (dyn FnMut() + Send)) + 'a;
 
 /// Evaluates an invariant or a goal, and returns a panic as an error.
-pub(crate) fn try_user_code<T>(f: impl FnOnce() -> T) -> Result<T, Panicked> {
+pub(crate) fn try_user_code<T>(f: impl FnOnce() -> T) -> Result<T, Panic> {
     catch_panic(|| in_user_code(f))
 }
 
@@ -519,12 +478,12 @@ fn silence_panics() {
     });
 }
 
-/// Returns the message of a panic in user code, and resumes any other. Unwinding has left the flag
+/// Returns a panic in user code, and resumes any other. Unwinding has left the flag
 /// as it was at the panic, so this restores its `outer` value.
-fn user_panic_or_resume(payload: Box<dyn Any + Send>, outer: bool) -> Panicked {
+fn user_panic_or_resume(payload: Box<dyn Any + Send>, outer: bool) -> Panic {
     if !IN_USER_CODE.replace(outer) || interrupt::is_interrupt(&*payload) {
         panic::resume_unwind(payload);
     }
     hidden_panics::forget();
-    Panicked(message_of(&*payload).to_string())
+    Panic::caught(&*payload)
 }

@@ -1,7 +1,7 @@
 //! Where user code panicked.
 //!
-//! A violation's reason has only the message of a panic, so that saved files, shrinking and
-//! campaigns do not depend on line numbers. Reports get the location from one more replay.
+//! A caught [`Panic`] has its line. A backtrace is too slow for that, so a report gets it from one
+//! more replay.
 
 use std::any::Any;
 use std::backtrace::{Backtrace, BacktraceStatus};
@@ -10,21 +10,38 @@ use std::fmt;
 use std::panic::PanicHookInfo;
 use std::path::Path;
 
-/// A panic in user code.
-pub(crate) struct PanicSite {
+/// A panic in user code that the engine has caught.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(crate) struct Panic {
     pub(crate) message: String,
-    file: String,
+    /// The goal whose predicate has panicked, if it was one.
+    pub(crate) goal: Option<String>,
+    /// It is unknown if the user has replaced the panic hook.
+    pub(crate) site: Option<Site>,
+}
+
+/// A line of source code.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+pub(crate) struct Site {
+    file: Box<str>,
     line: u32,
+}
+
+/// A panic during a [`recording`].
+pub(crate) struct RecordedPanic {
+    pub(crate) site: Site,
     backtrace: Backtrace,
 }
 
 thread_local! {
+    /// The message and the site of the last panic in user code. Only the hook is told the site.
+    static LAST: RefCell<Option<(String, Site)>> = const { RefCell::new(None) };
     /// The panics of this thread, while it is in [`recording`].
-    static RECORDED: RefCell<Option<Vec<PanicSite>>> = const { RefCell::new(None) };
+    static RECORDED: RefCell<Option<Vec<RecordedPanic>>> = const { RefCell::new(None) };
 }
 
 /// Runs `work`, and also returns the panics in user code that it has caught on this thread.
-pub(crate) fn recording<T>(work: impl FnOnce() -> T) -> (T, Vec<PanicSite>) {
+pub(crate) fn recording<T>(work: impl FnOnce() -> T) -> (T, Vec<RecordedPanic>) {
     struct Stop;
     impl Drop for Stop {
         fn drop(&mut self) {
@@ -38,22 +55,69 @@ pub(crate) fn recording<T>(work: impl FnOnce() -> T) -> (T, Vec<PanicSite>) {
 }
 
 /// Moves a recording to or from this thread.
-pub(super) fn replace_recorded(sites: Option<Vec<PanicSite>>) -> Option<Vec<PanicSite>> {
+pub(super) fn replace_recorded(sites: Option<Vec<RecordedPanic>>) -> Option<Vec<RecordedPanic>> {
     RECORDED.try_with(|recorded| recorded.replace(sites)).ok()?
+}
+
+/// Moves the last panic to or from this thread.
+pub(super) fn replace_last(last: Option<(String, Site)>) -> Option<(String, Site)> {
+    LAST.try_with(|own| own.replace(last)).ok()?
 }
 
 /// Called by the panic hook.
 pub(super) fn record(panic: &PanicHookInfo<'_>) {
+    let Some(at) = panic.location() else { return };
+    let site = Site { file: at.file().into(), line: at.line() };
+    replace_last(Some((message_of(panic.payload()).to_string(), site.clone())));
+
     let _ = RECORDED.try_with(|recorded| {
-        if let (Some(recorded), Some(at)) = (&mut *recorded.borrow_mut(), panic.location()) {
-            recorded.push(PanicSite {
-                message: message_of(panic.payload()).to_string(),
-                file: at.file().to_string(),
-                line: at.line(),
-                backtrace: Backtrace::capture(),
-            });
+        if let Some(recorded) = &mut *recorded.borrow_mut() {
+            recorded.push(RecordedPanic { site, backtrace: Backtrace::capture() });
         }
     });
+}
+
+/// Continues a panic that a runtime has caught, with another message. It keeps the file and the line
+/// `at` which it has begun.
+pub fn resume_panic(message: String, at: Option<(String, u32)>) -> ! {
+    replace_last(at.map(|(file, line)| (message.clone(), Site { file: file.into(), line })));
+    std::panic::resume_unwind(Box::new(message))
+}
+
+impl Panic {
+    /// Returns the panic that has just unwound with `payload`.
+    pub(super) fn caught(payload: &(dyn Any + Send)) -> Panic {
+        let message = message_of(payload).to_string();
+        // `resume_unwind` does not call the hook, so the last panic may be another one.
+        let site = replace_last(None).filter(|(last, _)| *last == message).map(|(_, site)| site);
+        Panic { message, goal: None, site }
+    }
+
+    /// Attributes the panic to the predicate of `goal`.
+    pub(crate) fn in_goal(self, goal: &str) -> Panic {
+        Panic { goal: Some(goal.to_string()), ..self }
+    }
+}
+
+impl Site {
+    /// Returns whether `text` is the end of a report's note on this site, with at least the name of
+    /// the file: `node.rs:70` or `panicked at src/node.rs:70;`.
+    pub(crate) fn is_named_by(&self, text: &str) -> bool {
+        let note = format!(" panicked at {self}").replace('\\', "/");
+        let text = text.trim().trim_end_matches(';').replace('\\', "/");
+        note.strip_suffix(&text).is_some_and(|before| before.ends_with([' ', '/']))
+    }
+
+    /// Whether the engine panicked on behalf of a handler, such as one that is missing.
+    pub(crate) fn is_in_engine(&self) -> bool {
+        Path::new(file!()).parent().is_some_and(|folder| Path::new(&*self.file).starts_with(folder))
+    }
+}
+
+impl fmt::Display for Site {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}:{}", self.file, self.line)
+    }
 }
 
 pub(crate) fn message_of(payload: &(dyn Any + Send)) -> &str {
@@ -61,22 +125,17 @@ pub(crate) fn message_of(payload: &(dyn Any + Send)) -> &str {
     payload.downcast_ref().copied().or_else(formatted).unwrap_or("a panic without a sentence")
 }
 
-impl PanicSite {
+impl RecordedPanic {
     /// Whether `RUST_BACKTRACE` has asked for a backtrace.
     pub(crate) fn has_backtrace(&self) -> bool {
         self.backtrace.status() == BacktraceStatus::Captured
     }
-
-    /// Whether the engine panicked on behalf of a handler, such as one that is missing.
-    pub(crate) fn is_in_engine(&self) -> bool {
-        Path::new(file!()).parent().is_some_and(|folder| Path::new(&self.file).starts_with(folder))
-    }
 }
 
 /// Writes the location, and below it the backtrace if there is one.
-impl fmt::Display for PanicSite {
+impl fmt::Display for RecordedPanic {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "panicked at {}:{}", self.file, self.line)?;
+        write!(f, "panicked at {}", self.site)?;
         if !self.has_backtrace() {
             return f.write_str("; RUST_BACKTRACE=1 shows the backtrace");
         }

@@ -81,6 +81,10 @@ impl RuntimeProfile {
         }
     }
 
+    pub(crate) fn runs_programs(&self) -> bool {
+        self.search_states.is_some()
+    }
+
     pub(crate) fn has_timeline(&self) -> bool {
         self.rows.is_some()
     }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use crate::protocol::{Chooser, Occurrence, Shared};
 use crate::recovery::interned::{InFlight, InFlightPayload, InternedParts, RecoveryAction};
 use crate::recovery::timing::{TimerChange, TimerSource};
+use crate::scenario::Reason;
 use crate::system::untyped::{AnyNode, AnyProtocol, AnyState, AnyStep, Value};
 
 /// The result of an action for one combination of the handler's choices.
@@ -19,7 +20,7 @@ pub(crate) struct RecoveryOutcome {
     pub(super) timers: Option<u32>,
     /// The id of what the monitor observes, if that may close obligations.
     pub(crate) response: Option<u32>,
-    pub(crate) panicked: Option<String>,
+    pub(crate) panicked: Option<Reason>,
     /// Whether the handler took a [sample](crate::Outbox::sample), so that it has other outcomes.
     pub(super) has_samples: bool,
 }
@@ -153,7 +154,7 @@ impl InternedParts<'_> {
                 .is_none()
                 .then(|| self.intern_response(before, action, next))
                 .flatten(),
-            panicked: panicked.map(|panicked| panicked.reason(me)),
+            panicked: panicked.map(|panic| Reason::of_step_panic(me, panic)),
         };
         (outcome, state)
     }

@@ -5,7 +5,7 @@ use crate::recovery::interned::InFlightFate;
 use crate::recovery::loops::Recoverability;
 use crate::recovery::sampling::Sample;
 use crate::recovery::{FIRST_ANALYSIS, FailingRun, Origin, Recovery, SHORTENING_STATES};
-use crate::scenario::Violation;
+use crate::scenario::Failure;
 use crate::system::SearchState;
 use crate::system::untyped::{AnyInvariant, AnyScenario};
 use crate::util::lists::SharedSort;
@@ -46,7 +46,7 @@ impl SearchState {
         &self,
         scenario: &AnyScenario,
         name: Option<&str>,
-    ) -> Option<(Violation, FailingRun)> {
+    ) -> Option<(Failure, FailingRun)> {
         let invariant = scenario.find_invariant(name?)?;
         let (mut cases, origin) = (self.viable_cuts(scenario, invariant), Origin::State(self));
         let recovery = |cuts: &Cuts| Recovery::new(scenario, invariant, *cuts);
@@ -58,7 +58,7 @@ impl SearchState {
             cases = ranked.into_iter().map(|(_, cuts)| cuts).collect();
         }
         let run = cases.iter().find_map(|cuts| recovery(cuts).failing_run(origin))?;
-        Some((Violation { invariant: name?.to_string(), reason: run.to_string() }, run))
+        Some((run.failure(scenario, invariant.name), run))
     }
 
     /// Returns the violation if a few sampled schedules show that there is one.
@@ -69,7 +69,7 @@ impl SearchState {
         &self,
         scenario: &AnyScenario,
         name: Option<&str>,
-    ) -> Result<Option<Violation>, Undecided> {
+    ) -> Result<Option<Failure>, Undecided> {
         self.sample_failure_within(scenario, name, SHORTENING_STATES)
     }
 
@@ -79,7 +79,7 @@ impl SearchState {
         &self,
         scenario: &AnyScenario,
         name: Option<&str>,
-    ) -> Result<Option<Violation>, Undecided> {
+    ) -> Result<Option<Failure>, Undecided> {
         self.sample_failure_within(scenario, name, FEW_STATES)
     }
 
@@ -88,16 +88,13 @@ impl SearchState {
         scenario: &AnyScenario,
         name: Option<&str>,
         max: usize,
-    ) -> Result<Option<Violation>, Undecided> {
+    ) -> Result<Option<Failure>, Undecided> {
         let Some(invariant) = name.and_then(|name| scenario.find_invariant(name)) else {
             return Ok(None);
         };
         let cases = self.viable_cuts(scenario, invariant);
         let run = sample_failure(scenario, invariant, &cases, Origin::State(self), max)?;
-        Ok(run.map(|run| Violation {
-            invariant: invariant.name.to_string(),
-            reason: run.to_string(),
-        }))
+        Ok(run.map(|run| run.failure(scenario, invariant.name)))
     }
 
     /// Returns a sampled run that does not recover although the messages in flight are delivered.

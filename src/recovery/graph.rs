@@ -15,14 +15,14 @@ use splitbrain_invariants::{InvariantResult, interrupt};
 
 use crate::protocol::cuts::Cuts;
 use crate::protocol::node::try_user_code;
-use crate::protocol::{Panicked, Protocol};
+use crate::protocol::{Panic, Protocol};
 use crate::recovery::interned::{InFlightFate, InternedParts, Key, SHARED_IDS};
 use crate::recovery::lookahead::{Batching, Lookahead, Lookups, StepLabel};
 use crate::recovery::tables::{KeySet, PackedKey};
 use crate::recovery::timing::{NO_TIMERS, TimerModel};
 use crate::recovery::{FIRST_ANALYSIS, Origin, Origins, RecoveryLimit, RecoverySize};
-use crate::scenario::invariant::panic_as_violation;
 use crate::scenario::recovery::RecoveryConfig;
+use crate::scenario::{CheckResult, Reason};
 use crate::system::untyped::{AnyInvariant, AnyScenario};
 
 /// The target of a step, and whether a timer fires in it.
@@ -118,7 +118,7 @@ pub(super) struct Graph<'a> {
     /// The limit that first kept a state from being expanded, and that state.
     pub(super) cut_off: Option<(CutOff, u32)>,
     /// The states in which a handler panics, with its message.
-    pub(super) panics: BTreeMap<u32, String>,
+    pub(super) panics: BTreeMap<u32, Reason>,
     /// A buffer for one packed key.
     words: Vec<u32>,
 }
@@ -233,33 +233,29 @@ impl<'a> Graph<'a> {
     }
 
     /// Evaluates the invariant in a state.
-    pub(super) fn check(&self, key: &[u32]) -> InvariantResult {
+    pub(super) fn check(&self, key: &[u32]) -> CheckResult {
         if self.parts.responses.monitor.is_some() {
             return self.parts.responses.check(key[self.parts.scenario.nodes]);
         }
-        panic_as_violation(self.evaluate_predicate(key))
+        Reason::of_check(self.evaluate_predicate(key))
     }
 
-    fn evaluate_predicate(&self, key: &[u32]) -> Result<InvariantResult, Panicked> {
+    fn evaluate_predicate(&self, key: &[u32]) -> Result<InvariantResult, Panic> {
         let InternedParts { scenario, cuts, .. } = self.parts;
         let nodes = self.parts.nodes(key);
         try_user_code(|| scenario.has_recovered(self.invariant, &nodes, cuts).unwrap_or(Ok(())))
     }
 
     /// Returns why the invariant does not hold in a state, or nothing if it does.
-    pub(super) fn reason(&self, key: &[u32]) -> String {
-        let reason = self.predicate_reason(key);
+    pub(super) fn reason(&self, key: &[u32]) -> Reason {
+        let reason = self.check(key).err().unwrap_or_default();
         match self.parts.silent_timeouts(key) {
-            Some(timeouts) => format!(
-                "{reason}; periodic tasks go on, without an effect in {timeouts} more timeouts \
-                 (a higher RecoveryConfig::timeouts tries more)"
-            ),
+            Some(timeouts) => reason.with_remark(&format!(
+                "periodic tasks go on, without an effect in {timeouts} more timeouts (a higher \
+                 RecoveryConfig::timeouts tries more)"
+            )),
             None => reason,
         }
-    }
-
-    fn predicate_reason(&self, key: &[u32]) -> String {
-        self.check(key).err().map(|reason| reason.to_string()).unwrap_or_default()
     }
 
     /// Like [`check`](Self::check), but distinguishes a panic.

@@ -20,8 +20,8 @@ use crate::recovery::tables::PairMap;
 use crate::recovery::terms::TermTables;
 use crate::recovery::ticking::Ticking;
 use crate::recovery::timing::{TimerModel, Timings, UNTRACKED};
-use crate::scenario::RecoveryRules;
 use crate::scenario::connections::Buffers;
+use crate::scenario::{Reason, RecoveryRules};
 use crate::system::untyped::{
     AnyInvariant, AnyNode, AnyOutbox, AnyProtocol, AnyScenario, AnyStep, Value,
 };
@@ -135,7 +135,7 @@ pub(super) struct WorldStep {
     pub(super) flushed: Vec<u32>,
     /// The messages that it sends on links that are cut.
     pub(super) cut: Vec<u32>,
-    pub(super) panicked: Option<String>,
+    pub(super) panicked: Option<Reason>,
 }
 
 impl WorldStep {

@@ -1,7 +1,6 @@
 //! Picks a short run that does not recover from the graph, and turns it into steps.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
 
 use crate::protocol::cuts::Cuts;
 use crate::protocol::{Act, Chooser, Envelope, Step};
@@ -11,7 +10,8 @@ use crate::recovery::interned::{Key, RecoveryAction, WorldStep};
 use crate::recovery::loops::{LoopSummary, Recoverability, components_within};
 use crate::recovery::terms::PartId;
 use crate::recovery::timing::TimerModel;
-use crate::scenario::reason_format::{COULD_RECOVER, recovery_prefix};
+use crate::scenario::failure::{Loss, Unrecovering};
+use crate::scenario::{Failure, Reason};
 use crate::system::untyped::{AnyScenario, AnyStep, AnyWorld};
 use crate::util::graph::shortest_path;
 use crate::util::lists::collect_by_insert;
@@ -45,7 +45,7 @@ pub(crate) struct FailingRun {
     /// Whether the predicate of `stabilizes` holds in some state of the loop.
     pub(crate) relapses: bool,
     /// Why the invariant does not hold in the last state.
-    pub(crate) reason: String,
+    pub(crate) reason: Reason,
 }
 
 impl FailingRun {
@@ -114,19 +114,24 @@ impl FailingRun {
         let unrecoverable_at = self.unrecoverable_at.map(|at| if at == 0 { 0 } else { moved(at) });
         FailingRun { steps, loop_start, unrecoverable_at, ..self }
     }
-}
 
-impl fmt::Display for FailingRun {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let lost = (self.dropped > 0).then(|| pluralize(self.dropped, "message"));
-        f.write_str(&recovery_prefix(self.cuts, lost.as_deref()))?;
-        let reason = &self.reason;
-        let Some(loop_start) = self.loop_start else { return write!(f, "a run ends: {reason}") };
-        let cycle = pluralize(self.steps.len() - loop_start, "step");
-        let loops = if self.unrecoverable_at.is_some() { "loops" } else { "can loop" };
-        let relapses = if self.relapses { ", and keeps losing the property" } else { "" };
-        write!(f, "a run {loops} forever ({cycle}){relapses}: {reason}")?;
-        if self.can_recover { f.write_str(COULD_RECOVER) } else { Ok(()) }
+    /// Returns the failure of `invariant` that this run shows.
+    pub(crate) fn failure(&self, scenario: &AnyScenario, invariant: &str) -> Failure {
+        let ending = match self.loop_start {
+            None => "a run ends".to_string(),
+            Some(loop_start) => {
+                let cycle = pluralize(self.steps.len() - loop_start, "step");
+                let loops = if self.unrecoverable_at.is_some() { "loops" } else { "can loop" };
+                let relapses = if self.relapses { ", and keeps losing the property" } else { "" };
+                format!("a run {loops} forever ({cycle}){relapses}")
+            }
+        };
+        Failure::of(scenario, invariant, self.reason.clone()).after(Unrecovering {
+            cuts: self.cuts,
+            loss: if self.dropped > 0 { Loss::Messages(self.dropped) } else { Loss::None },
+            ending: Some(ending),
+            could_recover: self.can_recover && self.loop_start.is_some(),
+        })
     }
 }
 
@@ -137,7 +142,7 @@ pub(super) struct Lasso {
     /// The states, each with the action taken there if it matters which.
     worlds: Vec<(u32, Option<(usize, RecoveryAction)>)>,
     loop_start: Option<usize>,
-    panicked: Option<String>,
+    panicked: Option<Reason>,
 }
 
 /// The shortest paths from the origins of a graph, counting the steps before faults stop.

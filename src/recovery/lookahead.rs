@@ -11,6 +11,7 @@ use crate::recovery::FIRST_ANALYSIS;
 use crate::recovery::graph::{Graph, QueuedWorld};
 use crate::recovery::interned::{InternedParts, Key, NodeAction};
 use crate::recovery::tables::{KeySet, PackedKey};
+use crate::scenario::Reason;
 use crate::util::parallel::for_each;
 
 /// The number of states in a batch, and in the part of it that a thread takes at a time.
@@ -138,13 +139,13 @@ impl Lookups<StepLabel> {
     }
 
     /// Adds the steps from a state, and fills the tables. If handlers panic, returns the first
-    /// message, and whether any of those steps depends on the absolute values of terms.
+    /// panic, and whether any of those steps depends on the absolute values of terms.
     pub(super) fn push_taken(
         &mut self,
         parts: &mut InternedParts<'_>,
         set: &KeySet,
         key: &[u32],
-    ) -> Option<(String, bool)> {
+    ) -> Option<(Reason, bool)> {
         let mut reached = Vec::new();
         parts.steps(key, |taken, next| reached.push((taken, next)));
         let mut panic = None;

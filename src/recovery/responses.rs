@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use indexmap::IndexSet;
 use rustc_hash::FxBuildHasher;
-use splitbrain_invariants::InvariantResult;
 
 use crate::protocol::Act;
 use crate::protocol::cuts::Connectivity;
@@ -13,9 +12,8 @@ use crate::recovery::graph::RecoveryStatus;
 use crate::recovery::interned::{InternedParts, RecoveryAction};
 use crate::recovery::tables::PairMap;
 use crate::scenario::cuts::{Excuse, WhenCut};
-use crate::scenario::invariant::panic_as_violation;
 use crate::scenario::responses::{AnyObligations, Tracking};
-use crate::scenario::{MonitorState, Scope};
+use crate::scenario::{CheckResult, MonitorState, Reason, Scope};
 use crate::system::untyped::{AnyInvariant, AnyScenario, AnyStep, AnyWatch, Value};
 use crate::system::{Dispatcher, Observations};
 
@@ -80,16 +78,16 @@ impl ResponseTables {
         self.unexcused.get(set, links.live.into()).unwrap_or_else(|| {
             let mut rest = self.sets[set as usize].clone();
             let excused = try_user_code(|| excuse(obligations(&mut rest), links));
-            rest.violation = rest.violation.or(panic_as_violation(excused.map(Ok)).err());
+            rest.violation = rest.violation.or(excused.err().map(Reason::of_check_panic));
             let rest = self.sets.insert_full(rest).0 as u32;
             self.unexcused.insert(set, links.live.into(), rest)
         })
     }
 
     /// Checks that a set is empty.
-    pub(super) fn check(&self, set: u32) -> InvariantResult {
+    pub(super) fn check(&self, set: u32) -> CheckResult {
         let mut set = self.sets[set as usize].clone();
-        set.violation.take().map_or_else(|| obligations(&mut set).check(), Err)
+        set.violation.take().map_or_else(|| Ok(obligations(&mut set).check()?), Err)
     }
 
     pub(crate) fn status(&self, set: u32) -> RecoveryStatus {

@@ -31,7 +31,6 @@ use crate::explore::coverage::Coverage;
 use crate::explore::{Exploration, SearchStats};
 use crate::observer::{LimitReached, NoObserver, Observer, grace_for};
 use crate::protocol::{Protocol, Saved};
-use crate::scenario::reason_format::without_signature;
 use crate::scenario::verdict::{Evidence, Verdict};
 use crate::scenario::{Invariant, Scenario};
 use crate::shrink::{EarlyStop, Effort, Minimality, Stage};
@@ -424,7 +423,7 @@ impl FailureReport {
         FailureReport {
             run,
             invariant,
-            reason: without_signature(&reason).to_string(),
+            reason,
             alike,
             seed,
             plan: String::new(),
@@ -447,7 +446,7 @@ fn failure_report(
     let distinct = DistinctFailure {
         run: failure.run,
         invariant: failure.violation.invariant.clone(),
-        reason: scenario.with_node_names(&failure.violation.reason),
+        reason: scenario.reason_of(&failure.violation),
         alike: failure.alike,
     };
 
@@ -532,7 +531,7 @@ impl CounterexampleReport {
         };
         CounterexampleReport {
             invariant: file.invariant.clone(),
-            reason: scenario.with_node_names(&file.reason),
+            reason: file.describe(scenario),
             steps: file.steps_taken(),
             nodes: file.nodes,
             minimality: file.minimality.clone(),
@@ -552,7 +551,7 @@ fn unrendered(scenario: &AnyScenario, file: &Counterexample) -> RenderedTrace {
         step: 0,
         invariant: file.invariant.clone(),
         sentence: scenario.description_of(&file.invariant).unwrap_or_default().to_string(),
-        reason: scenario.with_node_names(&file.reason),
+        reason: file.describe(scenario),
     };
     RenderedTrace { left_out: file.length(), ..RenderedTrace::empty(scenario, ending) }
 }

@@ -4,10 +4,9 @@
 use crate::protocol::profile::RuntimeProfile;
 use crate::protocol::runtime::RuntimeFault;
 use crate::protocol::{Node, NodeId, Nodes, Protocol, Span};
-use crate::scenario::reason_format::split_handler_panic;
 use crate::scenario::text::intern;
 use crate::scenario::verdict::Omission;
-use crate::scenario::{DETERMINISTIC, Goal, NO_PANIC, Scenario, Violation};
+use crate::scenario::{Failure, Goal, NO_PANIC, Scenario};
 use crate::util::words::pluralize;
 
 /// Observes one simulated run, and decides its progress goal and its [audited](Goal::audited) goals.
@@ -42,7 +41,7 @@ pub struct FailurePolicy {
 pub struct KnownViolation {
     /// The name of the property.
     pub invariant: String,
-    /// A part of the reason, as it is printed.
+    /// A part of the reason, as it is printed, or the file and line of a panic.
     pub text: String,
 }
 
@@ -51,14 +50,34 @@ impl KnownViolation {
     pub(crate) fn find<'a, P: Protocol>(
         known: impl IntoIterator<Item = &'a KnownViolation>,
         scenario: &Scenario<P>,
-        found: &Violation,
+        found: &Failure,
     ) -> Option<&'a KnownViolation> {
+        known.into_iter().find(|known| known.matches(scenario, found))
+    }
+
+    fn matches<P: Protocol>(&self, scenario: &Scenario<P>, found: &Failure) -> bool {
         // A panic during recovery violates the property that was being checked.
-        let is_panic =
-            found.invariant != DETERMINISTIC && split_handler_panic(&found.reason).is_some();
-        known.into_iter().find(|known| {
-            (found.invariant == known.invariant || is_panic && known.invariant == NO_PANIC)
-                && scenario.with_node_names(&found.reason).contains(&known.text)
+        let is_property = found.invariant == self.invariant
+            || found.is_handler_panic() && self.invariant == NO_PANIC;
+
+        // So the line of a handler is the same bug under any property.
+        let is_line = found.site().is_some_and(|site| site.is_named_by(&self.text));
+        is_line && (is_property || found.is_handler_panic())
+            || is_property && self.is_part_of(&found.describe(scenario))
+    }
+
+    /// Returns whether a reason has the text. That of an async service names lines, and `b.rs:3` must
+    /// not match `lib.rs:31` there.
+    fn is_part_of(&self, reason: &str) -> bool {
+        let file = self.text.trim_end_matches(|ch: char| ch.is_ascii_digit());
+        if file.len() == self.text.len() || !file.ends_with(".rs:") {
+            return reason.contains(&self.text);
+        }
+
+        let is_name = |ch: char| ch.is_alphanumeric() || ch == '_';
+        reason.match_indices(&self.text).any(|(start, text)| {
+            let cuts_name = reason[..start].ends_with(is_name) && text.starts_with(is_name);
+            !cuts_name && !reason[start + text.len()..].starts_with(is_name)
         })
     }
 

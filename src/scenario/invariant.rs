@@ -4,10 +4,10 @@ use std::any::type_name;
 use std::fmt::{self, Debug};
 use std::sync::Arc;
 
-use splitbrain_invariants::{InvariantResult, violated};
+use splitbrain_invariants::InvariantResult;
 
 use crate::invariants::{Counter, LinearizableRequests};
-use crate::protocol::{Data, Embeds, Node, NodeId, Nodes, Panicked, Protocol, Shared, Span, World};
+use crate::protocol::{Data, Embeds, Node, NodeId, Nodes, Protocol, Shared, Span, World};
 use crate::scenario::cuts::WhenCut;
 use crate::scenario::monitor::{LiftedMonitor, Projection};
 use crate::scenario::recovery::RecoveryConfig;
@@ -669,13 +669,4 @@ pub(super) fn nodes_in<O: Embeds<P>, P: Protocol>(outer: &Nodes<O>) -> Vec<Share
 /// Returns the inner nodes as a global state without mailboxes.
 pub(super) fn inner_nodes<O: Embeds<P>, P: Protocol>(outer: &World<O>) -> World<P> {
     World { nodes: nodes_in(&outer.nodes), mail: Vec::new() }
-}
-
-/// Treats a panic in an invariant as a violation.
-pub(crate) fn panic_as_violation(result: Result<InvariantResult, Panicked>) -> InvariantResult {
-    result.unwrap_or_else(|panicked| violated(describe_check_panic(panicked)))
-}
-
-pub(crate) fn describe_check_panic(Panicked(description): Panicked) -> String {
-    format!("its check panicked: {description}")
 }

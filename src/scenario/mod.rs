@@ -15,8 +15,7 @@
 //! - `sampled_inputs`: which inputs of a strategy a run and a search get.
 //! - `byzantine`, `connections`: the wrappers of a protocol; `wrapped`: what they share.
 //! - `cuts`: the links that stay cut after faults stop.
-//! - `failure`: a violation, with the faults and settings that it depends on; `reason_format`: how
-//!   a reason encodes them.
+//! - `failure`: a violation, with its cause and the faults and settings that it depends on.
 //! - `verdict`: the result of a check; `facts`: the notes that qualify it; `unreplayable`: a
 //!   failure that has no counterexample.
 //! - `replica`, `document`: ready-made checks for replicated logs and CRDTs; `rebuilding`: finds a
@@ -51,7 +50,6 @@ pub(crate) mod function_id;
 mod goal;
 pub(crate) mod incremental;
 mod monitor;
-pub(crate) mod reason_format;
 pub(crate) mod rebuilding;
 pub(crate) mod recovery;
 pub(crate) mod refinement;
@@ -72,6 +70,7 @@ mod wrapped;
 mod closures;
 
 pub(crate) use budget::{Bound, BudgetUsage, Faults, TimerBound};
+pub(crate) use failure::{CheckResult, Failure, Reason};
 pub(crate) use function_id::FunctionId;
 pub(crate) use incremental::CheckFactory;
 pub(crate) use invariant::{
@@ -188,16 +187,12 @@ impl<P: Protocol> Scenario<P> {
 
     /// Replaces the node ids in `text` with their names, which invariants do not know.
     pub(crate) fn with_node_names(&self, text: &str) -> String {
-        let text = reason_format::without_markers(text);
-        if let Some((as_written, _)) = reason_format::split_signature(text) {
-            return as_written.to_string();
-        }
+        self.with_client_names(NodeId::replace_ids(text, &|node| self.node_name(node)))
+    }
 
-        // A process knows only host names, so its panic has no ids.
-        let panic =
-            reason_format::split_handler_panic(text).filter(|_| self.profile().has_timeline());
-        let (ours, as_written) = panic.unwrap_or((text, ""));
-        self.with_client_names(NodeId::replace_ids(ours, &|node| self.node_name(node))) + as_written
+    /// Returns the reason of a violation as reports show it.
+    pub(crate) fn reason_of(&self, violation: &Violation) -> String {
+        Failure::from_violation(self, violation).describe(self)
     }
 
     /// Replaces the client ids in `text` with their [names](Protocol::client_name).

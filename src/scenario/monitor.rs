@@ -5,12 +5,12 @@ use std::cmp::Ordering;
 use std::fmt::{self, Debug};
 use std::hash::{Hash, Hasher};
 
-use splitbrain_invariants::{InvariantError, InvariantResult};
+use splitbrain_invariants::InvariantResult;
 
 use crate::protocol::{ClientId, Data, Embeds, NodeId, Protocol, World};
 use crate::scenario::invariant::inner_nodes;
 use crate::scenario::responses::AnyObligations;
-use crate::scenario::{AbstractState, Claims, RefinementKind};
+use crate::scenario::{AbstractState, Claims, Reason, RefinementKind};
 
 /// An externally visible occurrence at a node. [History invariants](crate::Invariant::history) and
 /// [goals](crate::Goal::seen) receive these in order.
@@ -216,7 +216,7 @@ impl<O: Embeds<P>, P: Protocol> Monitor<O> for LiftedMonitor<O, P> {
 #[derive(Debug)]
 pub struct MonitorState<P: Protocol> {
     pub(crate) monitor: Box<dyn Monitor<P>>,
-    pub(crate) violation: Option<InvariantError>,
+    pub(crate) violation: Option<Reason>,
 }
 
 impl<P: Protocol> MonitorState<P> {
@@ -230,8 +230,10 @@ impl<P: Protocol> MonitorState<P> {
     /// panics.
     #[inline]
     pub(crate) fn observe(&mut self, observed: &Observed<'_, P>) {
-        if self.violation.is_none() {
-            self.violation = self.monitor.observe(observed).err();
+        if self.violation.is_none()
+            && let Err(error) = self.monitor.observe(observed)
+        {
+            self.violation = Some(error.into());
         }
     }
 }

@@ -4,9 +4,9 @@
 //! run repeats, and the shrinker can find where a value came from.
 
 use crate::protocol::{ClientId, NodeId, Protocol, RandomInputs};
-use crate::scenario::reason_format::stable_hash;
 use crate::scenario::{ClientScript, Scenario, To};
 use crate::util::random::mix;
+use crate::util::words::stable_hash;
 
 /// A client tries this many different inputs for one request, in turn, until a node accepts one.
 pub(crate) const ATTEMPTS: u32 = 1 << 16;

@@ -5,7 +5,6 @@ use splitbrain_invariants::{InvariantResult, violated};
 use crate::protocol::Transitions;
 use crate::protocol::transitions::is_deadlocked;
 use crate::scenario::invariant::Goal;
-use crate::scenario::reason_format::DEADLOCK;
 use crate::scenario::{Invariant, Scenario};
 
 /// # Transition systems
@@ -51,7 +50,7 @@ impl<T: Transitions> Scenario<T> {
         let description = "Some action is enabled in every state.";
         let check = |system: &T, state: &T::State| {
             if is_deadlocked(system, state) {
-                violated(format!("{DEADLOCK}{state:?}"))
+                violated(format!("no action is enabled in {state:?}"))
             } else {
                 Ok(())
             }

@@ -4,7 +4,7 @@
 use std::fmt;
 
 use crate::protocol::{Protocol, Step};
-use crate::scenario::{Scenario, Violation};
+use crate::scenario::{Failure, Scenario, Violation};
 
 const REMEDY: &str = "take random numbers and time from the outbox, and replace hash maps \
     with `BTreeMap`. For code that you cannot change, `splitbrain_process::sealed` makes all three repeat; \
@@ -38,10 +38,10 @@ pub struct UnreplayableRun {
 impl UnreplayableRun {
     pub(crate) fn new<P: Protocol>(
         scenario: &Scenario<P>,
-        mut violation: Violation,
+        failure: &Failure,
         steps: &[Step<P>],
     ) -> UnreplayableRun {
-        violation.reason = scenario.with_node_names(&violation.reason);
+        let violation = failure.to_described(scenario);
         let steps = steps.iter().map(|step| scenario.with_node_names(&step.to_string())).collect();
         UnreplayableRun { violation, panic_site: None, steps }
     }

@@ -187,8 +187,9 @@ impl Verdict {
     /// Replaces node ids in the reason with the scenario's node names.
     pub(crate) fn with_node_names<P: Protocol>(&self, scenario: &Scenario<P>) -> Verdict {
         let mut verdict = self.clone();
-        if let Verdict::Violated { reason, .. } = &mut verdict {
-            *reason = scenario.with_node_names(reason);
+        if let Verdict::Violated { invariant, reason } = &mut verdict {
+            let violation = Violation { invariant: invariant.clone(), reason: reason.clone() };
+            *reason = scenario.reason_of(&violation);
         }
         verdict
     }
@@ -216,7 +217,8 @@ mod tests {
         for case in 0..8 {
             let [violated, omitted, unreached] = [4, 2, 1].map(|bit| case & bit != 0);
             let evidence = Evidence {
-                violation: violated.then(|| Violation::of_panic("it panics".to_string())),
+                violation: violated
+                    .then(|| Violation { invariant: "safe".into(), reason: "it is not".into() }),
                 omitted: omitted.then_some(Omission::Waypoints).into_iter().collect(),
                 unreached: unreached.then(|| "a goal".to_string()).into_iter().collect(),
                 covered: String::new(),

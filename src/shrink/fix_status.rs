@@ -6,7 +6,7 @@ use serde::Serialize;
 
 use crate::protocol::{Chooser, Node, Protocol};
 use crate::recovery::Undecided;
-use crate::scenario::{BudgetUsage, Faults, InvariantKind, Violation};
+use crate::scenario::{BudgetUsage, Failure, Faults, InvariantKind};
 use crate::shrink::lenient::{DebugCache, Replayer, RewriteStrategy, adapt_step};
 use crate::shrink::search::within_budget_of;
 use crate::system::replay::{
@@ -14,7 +14,7 @@ use crate::system::replay::{
 };
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
-use crate::system::{SearchState, Start};
+use crate::system::{LastStep, SearchState, Start};
 use crate::util::random::{Purpose, below, stream};
 
 /// The result of searching again for the violation of a saved counterexample. See
@@ -220,7 +220,7 @@ pub(crate) fn walk_near(
     invariant: &str,
     runs: u64,
     counts: &dyn Fn(&[AnyStep]) -> bool,
-) -> Result<Option<(Vec<AnyStep>, Violation)>, Undecided> {
+) -> Result<Option<(Vec<AnyStep>, Failure)>, Undecided> {
     let start = Start::of_trace(scenario, steps);
     if let Some(found) = start.state.sample_failure(scenario, Some(invariant))? {
         return Ok(Some((start.steps, found)));
@@ -255,10 +255,11 @@ pub(crate) fn walk_near(
                     None => break,
                 },
             };
-            let found = match state.violation(scenario, Some(step.node), Some(invariant)) {
-                None => state.sample_failure(scenario, Some(invariant))?,
-                found => found,
-            };
+            let found =
+                match state.failure(scenario, LastStep::at(step.node, None), Some(invariant)) {
+                    None => state.sample_failure(scenario, Some(invariant))?,
+                    found => found,
+                };
             taken.push(step);
             match found {
                 Some(found) if counts(&taken) => return Ok(Some((taken, found))),

@@ -8,12 +8,12 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use crate::protocol::{Data, Envelope, NodeId};
-use crate::scenario::Violation;
+use crate::scenario::Failure;
 use crate::shrink::kind::FailureKind;
 use crate::shrink::search::is_recovery;
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyAct, AnyOutbox, AnyScenario, AnyStep, Value};
-use crate::system::{SearchState, Start};
+use crate::system::{LastStep, SearchState, Start};
 
 /// Recovery is checked after this many of the first steps of a replay, and at about as many later ones.
 const RECOVERY_CHECKS: usize = 32;
@@ -124,9 +124,16 @@ pub(super) fn fails(
     steps: &[AnyStep],
     kind: &FailureKind,
     replayer: &mut Replayer<'_>,
-) -> Option<(Vec<AnyStep>, Violation)> {
+) -> Option<(Vec<AnyStep>, Failure)> {
     let start = Start::of_trace(scenario, steps);
     let rest = &steps[initial_step_count(steps)..];
+    if start.state.panicked.is_some() {
+        let last = LastStep::start(&start.observations);
+        let Judgement::Fails(failure) = judge(scenario, &start.state, last, kind, None) else {
+            return None;
+        };
+        return Some((start.steps, failure));
+    }
     fails_from(scenario, start.state, start.steps, rest, kind, replayer)
 }
 
@@ -138,11 +145,11 @@ pub(super) fn fails_from(
     steps: &[AnyStep],
     kind: &FailureKind,
     replayer: &mut Replayer<'_>,
-) -> Option<(Vec<AnyStep>, Violation)> {
+) -> Option<(Vec<AnyStep>, Failure)> {
     let is_recovery = is_recovery(scenario, &kind.invariant);
     let stride = steps.len() / RECOVERY_CHECKS + 1;
     let mut steps = steps.iter();
-    let mut changed = None;
+    let (mut changed, mut panic) = (None, None);
     loop {
         let is_live = state.panicked.is_none();
         let next = is_live
@@ -152,7 +159,8 @@ pub(super) fn fails_from(
         let is_due =
             count >= replayer.checked && (count <= RECOVERY_CHECKS || count.is_multiple_of(stride));
         if !is_recovery || is_due || next.is_none() {
-            match judge(scenario, &state, changed, kind, replayer.max_down) {
+            let last = LastStep { node: changed, panic: panic.as_ref() };
+            match judge(scenario, &state, last, kind, replayer.max_down) {
                 Judgement::Fails(violation) => return Some((taken, violation)),
                 Judgement::FailsOtherwise => return None,
                 Judgement::Continues => {}
@@ -160,7 +168,7 @@ pub(super) fn fails_from(
         }
 
         let mut step = next?;
-        state.take(scenario, &step, &mut replayer.out);
+        panic = state.take(scenario, &step, &mut replayer.out).panicked;
         step.choices = replayer.out.choices.taken();
         changed = Some(step.node);
         taken.push(step);
@@ -169,7 +177,7 @@ pub(super) fn fails_from(
 
 /// What a state means for a candidate.
 pub(super) enum Judgement {
-    Fails(Violation),
+    Fails(Failure),
     /// A strict replay would end here, with a violation of another kind.
     FailsOtherwise,
     Continues,
@@ -180,12 +188,12 @@ pub(super) enum Judgement {
 pub(super) fn judge(
     scenario: &AnyScenario,
     state: &SearchState,
-    changed: Option<NodeId>,
+    last: LastStep<'_>,
     kind: &FailureKind,
     max_down: Option<usize>,
 ) -> Judgement {
     let name = Some(kind.invariant.as_str());
-    match state.violation(scenario, changed, name) {
+    match state.failure(scenario, last, name) {
         Some(found) if kind.includes(scenario, &found) => return Judgement::Fails(found),
         Some(_) => return Judgement::FailsOtherwise,
         None => {}

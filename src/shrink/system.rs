@@ -5,7 +5,7 @@ use crate::scenario::{Invariant, InvariantKind};
 use crate::shrink::targets::Targets;
 use crate::shrink::{Origin, Shrinkable, Shrinker, TraceShrinker};
 use crate::simulate::campaign::{self, Extras};
-use crate::simulate::{Campaign, Failure, Plans, Preset, Sampler, record, simulate};
+use crate::simulate::{Campaign, FailedRun, Plans, Preset, Sampler, record, simulate};
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
 
@@ -97,11 +97,12 @@ impl Shrinkable for Vec<AnyStep> {
         })
     }
 
-    fn take(shrinker: &mut Shrinker<'_, Self>, _: &AnyScenario, run: Failure) -> bool {
-        let fails = run.replays && shrinker.kind.includes(&shrinker.scenario, &run.violation);
+    fn take(shrinker: &mut Shrinker<'_, Self>, _: &AnyScenario, run: FailedRun) -> bool {
+        let failure = run.failure(&shrinker.scenario);
+        let fails = run.replays && shrinker.kind.includes(&shrinker.scenario, &failure);
         if fails {
             shrinker.scenario.learn_recipes(&run.trace, (run.seed, run.run));
-            shrinker.accept(run.trace, run.violation);
+            shrinker.accept(run.trace, failure);
         }
         fails
     }

@@ -4,7 +4,7 @@ use crate::explore::order::minimize_switches;
 use crate::observer::{GRACE, Observer};
 use crate::scenario::audit::KnownViolation;
 use crate::scenario::sampled_inputs::SEARCH_STREAMS;
-use crate::scenario::{DETERMINISTIC, NO_PANIC, Violation};
+use crate::scenario::{DETERMINISTIC, Failure, NO_PANIC};
 use crate::shrink::allowed::Allowed;
 use crate::shrink::faults::ExtraFaults;
 use crate::shrink::lenient::{self, Replayer, RewriteStrategy};
@@ -13,10 +13,10 @@ use crate::shrink::{
     EarlyStop, Effort, Minimality, Origin, SHORT_TRACE, Shrinker, Shrunk, TraceShrinker, costly,
     edits, search, steps, system, ticks, values, windows,
 };
-use crate::system::replay::replay;
+use crate::system::replay::replayed;
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyScenario, AnyStep};
-use crate::system::{LivenessViolation, Replay};
+use crate::system::{LivenessViolation, Replayed};
 
 /// The number of steps above which kinds of step and rounds of requests are removed first.
 const LATE_FAILURE: usize = 500;
@@ -35,7 +35,7 @@ pub(crate) enum Source<'a> {
 struct InOrder {
     requests: Requests,
     trace: Vec<AnyStep>,
-    violation: Violation,
+    violation: Failure,
     reserved: u64,
 }
 
@@ -49,12 +49,12 @@ pub(crate) fn shrink_trace(
     effort: Effort,
     observer: &mut dyn Observer,
 ) -> Result<Shrunk, String> {
-    let replayed = observer.interrupt(GRACE).run(|| replay(scenario, trace, Some(invariant)));
+    let result = observer.interrupt(GRACE).run(|| replayed(scenario, trace, Some(invariant)));
     let (steps, violation) =
-        match replayed.map_err(|why| format!("its replay was interrupted: {why}"))? {
-            Replay::Breaks { steps, violation } => (steps, violation),
-            Replay::RanToEnd => return Err(format!("the trace does not break `{invariant}`")),
-            Replay::WentAnotherWay(divergence) => {
+        match result.map_err(|why| format!("its replay was interrupted: {why}"))? {
+            Replayed::Fails { steps, failure } => (steps, failure),
+            Replayed::RanToEnd => return Err(format!("the trace does not break `{invariant}`")),
+            Replayed::Diverges(divergence) => {
                 return Err(format!(
                     "step {} of the trace ({}) cannot happen: {}",
                     divergence.at + 1,
@@ -130,17 +130,16 @@ pub(crate) fn shrink_trace(
 
     // A simulated run may give another reason than a replay, which is the one that a file must record.
     if search::is_recovery(scenario, invariant) && shrinker.failing != trace {
-        let replay = || replay(&shrinker.scenario, &shrinker.failing, Some(invariant));
-        if let Ok(Replay::Breaks { violation, .. }) = shrinker.observer.interrupt(GRACE).run(replay)
-        {
-            shrinker.violation = violation;
+        let replay = || replayed(&shrinker.scenario, &shrinker.failing, Some(invariant)).failure();
+        if let Ok(Some(failure)) = shrinker.observer.interrupt(GRACE).run(replay) {
+            shrinker.violation = failure;
         }
     }
     Ok(Shrunk {
         // Restore the invariants and goals that shrinking removed.
         scenario: scenario.with_nodes(shrinker.scenario.nodes),
         trace: shrinker.failing,
-        violation: shrinker.violation,
+        violation: shrinker.violation.to_violation(),
         minimality,
         before: trace.len(),
         tries: shrinker.tries,
@@ -273,14 +272,14 @@ impl TraceShrinker<'_> {
     ///
     /// The result within the trace's own budget does not count. What happens after faults stop
     /// depends on whether restarts are allowed and on the client scripts.
-    pub(super) fn violation_of(&self, trace: &[AnyStep]) -> Option<Violation> {
-        match replay(&self.scenario, trace, Some(&self.violation.invariant)) {
-            Replay::Breaks { steps, violation } => (steps == trace.len()
+    pub(super) fn violation_of(&self, trace: &[AnyStep]) -> Option<Failure> {
+        match replayed(&self.scenario, trace, Some(&self.violation.invariant)) {
+            Replayed::Fails { steps, failure: violation } => (steps == trace.len()
                 && self.kind.includes(&self.scenario, &violation)
                 && self.allowed.includes(&self.scenario, trace, &violation)
                 && self.is_realistic(&self.scenario, trace, &violation))
             .then_some(violation),
-            Replay::RanToEnd | Replay::WentAnotherWay(_) => None,
+            Replayed::RanToEnd | Replayed::Diverges(_) => None,
         }
     }
 

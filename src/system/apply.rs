@@ -9,8 +9,8 @@
 use std::sync::Arc;
 
 use crate::protocol::{
-    Act, Chooser, Envelope, InFlightRef, Node, NodeId, Occurrence, Outbox, Panicked, Protocol,
-    Shared, Step, World,
+    Act, Chooser, Envelope, InFlightRef, Node, NodeId, Occurrence, Outbox, Panic, Protocol, Shared,
+    Step, World,
 };
 use crate::scenario::Scenario;
 use crate::scenario::connections::Buffers;
@@ -26,7 +26,7 @@ impl<P: Protocol> World<P> {
         choices: impl Fn(NodeId) -> Vec<u32>,
         out: &mut Outbox<P>,
         mut on_start: impl FnMut(NodeId, &Node<P>, &mut Outbox<P>),
-    ) -> Result<World<P>, (NodeId, Panicked)> {
+    ) -> Result<World<P>, (NodeId, Panic)> {
         let mut world = World {
             nodes: Vec::with_capacity(scenario.nodes),
             mail: scenario.node_ids().map(|_| Arc::default()).collect(),
@@ -197,7 +197,7 @@ impl<P: Protocol> World<P> {
         scenario: &Scenario<P>,
         step: &Step<P>,
         out: &mut Outbox<P>,
-    ) -> Result<(), Panicked> {
+    ) -> Result<(), Panic> {
         let me = step.node;
         let index = me.index();
         let links = scenario.links;

@@ -7,21 +7,18 @@
 
 use crate::protocol::adapters::usage::AdapterUse;
 use crate::protocol::node::try_user_code;
-use crate::protocol::{FairAction, Panicked, Protocol, StateExpander, StoredStates};
-use crate::scenario::invariant::describe_check_panic;
-use crate::scenario::reason_format::FAIRNESS;
+use crate::protocol::{FairAction, Panic, Protocol, StateExpander, StoredStates};
 use crate::scenario::verdict::Omission;
-use crate::scenario::{ClaimKind, Violation};
+use crate::scenario::{ClaimKind, Failure, Reason};
 use crate::system::labels::{LabelRows, LoopLabels, has_bit};
-use crate::system::real_loops;
 use crate::system::replay::replay_all;
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
-use crate::system::{ClaimLabels, Labeller, SearchState, Start};
+use crate::system::{ClaimLabels, Labeller, LastStep, SearchState, Start, real_loops};
 
 /// The violation of a liveness property by a trace.
 pub(crate) struct LivenessViolation {
-    pub(crate) violation: Violation,
+    pub(crate) violation: Failure,
     /// The number of steps before the loop, including those that record initial choices. The loop
     /// is empty if the behaviour stutters. `None` if the check of the property panicked.
     pub(crate) prefix: Option<usize>,
@@ -38,7 +35,8 @@ impl LivenessViolation {
         let invariant =
             scenario.find_invariant(name).filter(|found| found.has_claims(&scenario.protocol))?;
         // A step that a specification does not allow is reported instead of its fairness.
-        let is_safe = |end: SearchState| end.violation(scenario, None, Some(name)).is_none();
+        let is_safe =
+            |end: SearchState| end.failure(scenario, LastStep::UNKNOWN, Some(name)).is_none();
         if invariant.refinement().is_some() && !replay_all(scenario, trace).is_ok_and(is_safe) {
             return None;
         }
@@ -47,7 +45,7 @@ impl LivenessViolation {
                 let (prefix, reason) = labelled?.first_violation()?;
                 (Some(initial_step_count(trace) + prefix), reason)
             }
-            Err(panicked) => (None, describe_check_panic(panicked)),
+            Err(panic) => (None, Reason::of_check_panic(panic)),
         };
         if let Some(prefix) = prefix
             && scenario.protocol.usage().has(AdapterUse::MachineKey)
@@ -57,7 +55,7 @@ impl LivenessViolation {
                 node.state.clone()
             });
         }
-        let violation = Violation { invariant: name.to_string(), reason };
+        let violation = Failure::of(scenario, name, reason);
         Some(LivenessViolation { violation, prefix })
     }
 }
@@ -81,7 +79,7 @@ impl<'a> LabelledTrace<'a> {
         scenario: &'a AnyScenario,
         trace: &[AnyStep],
         names: &[&str],
-    ) -> Result<Option<Self>, Panicked> {
+    ) -> Result<Option<Self>, Panic> {
         let start = Start::of_trace(scenario, trace).state;
         let (Some(system), [node]) = (scenario.protocol.as_transitions(), &start.world.nodes[..])
         else {
@@ -127,7 +125,7 @@ impl<'a> LabelledTrace<'a> {
         expander: &mut dyn StateExpander,
         stored: &StoredStates,
         id: usize,
-    ) -> Result<Option<usize>, Panicked> {
+    ) -> Result<Option<usize>, Panic> {
         let Ok(Some(successors)) = try_user_code(|| expander.expand(stored, id)) else {
             return Ok(None);
         };
@@ -153,7 +151,7 @@ impl<'a> LabelledTrace<'a> {
     }
 
     /// Returns the first state that starts a fair loop which violates a claim, and the reason.
-    fn first_violation(&self) -> Option<(usize, String)> {
+    fn first_violation(&self) -> Option<(usize, Reason)> {
         let Labeller { fair, claims, .. } = &self.labeller;
         let pending: Vec<Option<usize>> =
             claims.iter().map(|claim| self.pending_since(claim)).collect();
@@ -185,7 +183,12 @@ impl<'a> LabelledTrace<'a> {
             _ => format!("steps {} to {last} repeat forever", start + 1),
         };
         let failure = describe_failure(claim, since);
-        Some((start, format!("{failure}: {ending}; {}", describe_fairness(fair, &cycle))))
+        let text = format!("{failure}: {ending}; {}", describe_fairness(fair, &cycle));
+        let reason = match claim.claim.kind {
+            ClaimKind::WeaklyFair | ClaimKind::StronglyFair => Reason::of_fairness(text),
+            _ => Reason::stated(text),
+        };
+        Some((start, reason))
     }
 }
 
@@ -208,10 +211,10 @@ fn describe_failure(claim: &ClaimLabels, since: Option<usize>) -> String {
         ClaimKind::AlwaysEventually => "the condition eventually stays false".to_string(),
         ClaimKind::EventuallyAlways => "the condition is false infinitely often".to_string(),
         ClaimKind::WeaklyFair => {
-            return format!("{FAIRNESS} {label} stays enabled, but is not taken");
+            return format!("{label} stays enabled, but is not taken");
         }
         ClaimKind::StronglyFair => {
-            return format!("{FAIRNESS} {label} is enabled infinitely often, but is not taken");
+            return format!("{label} is enabled infinitely often, but is not taken");
         }
     };
     if label.is_empty() { failure } else { format!("for {label}, {failure}") }

@@ -1,13 +1,12 @@
 //! Invariant checking in simulation. Each step evaluates only the invariants that it can affect,
 //! incrementally where possible.
 
-use splitbrain_invariants::InvariantResult;
-
 use crate::protocol::node::{scenario_error, try_user_code};
 use crate::protocol::{NodeId, Protocol, World};
 use crate::scenario::incremental::IncrementalCheck;
-use crate::scenario::invariant::panic_as_violation;
-use crate::scenario::{CheckFactory, Invariant, MonitorState, Scenario, Scope, Violation};
+use crate::scenario::{
+    CheckFactory, CheckResult, Failure, Invariant, MonitorState, Reason, Scenario, Scope,
+};
 use crate::system::CheckScope;
 use crate::system::convergence::check_converges;
 
@@ -124,8 +123,11 @@ pub(crate) fn check_invariant<P: Protocol>(
     scenario: &Scenario<P>,
     world: &World<P>,
     changed: Option<NodeId>,
-) -> InvariantResult {
-    panic_as_violation(try_user_code(|| evaluate(invariant, scenario, world, changed)))
+) -> CheckResult {
+    match try_user_code(|| evaluate(invariant, scenario, world, changed)) {
+        Ok(result) => result,
+        Err(panic) => Err(Reason::of_check_panic(panic)),
+    }
 }
 
 /// Returns the invariants that a transition system violates in a state in which `next` has panicked.
@@ -133,19 +135,16 @@ pub(crate) fn check_invariant<P: Protocol>(
 pub(crate) fn violated_before_panic<P: Protocol>(
     scenario: &Scenario<P>,
     world: &World<P>,
-) -> Vec<Violation> {
+) -> Vec<Failure> {
     let mut found = Vec::new();
     if scenario.protocol.as_transitions().is_none() || world.nodes.len() < scenario.nodes {
         return found;
     }
     for invariant in &scenario.invariants {
         if invariant.reads_only_state
-            && let Ok(Err(error)) = try_user_code(|| evaluate(invariant, scenario, world, None))
+            && let Ok(Err(reason)) = try_user_code(|| evaluate(invariant, scenario, world, None))
         {
-            found.push(Violation {
-                invariant: invariant.name.to_string(),
-                reason: error.to_string(),
-            });
+            found.push(Failure::of(scenario, invariant.name, reason));
         }
     }
     found
@@ -157,10 +156,10 @@ fn evaluate<P: Protocol>(
     scenario: &Scenario<P>,
     world: &World<P>,
     changed: Option<NodeId>,
-) -> InvariantResult {
+) -> CheckResult {
     let protocol = &scenario.protocol;
     let nodes = &world.nodes;
-    match (&invariant.scope, changed) {
+    let result = match (&invariant.scope, changed) {
         _ if invariant.only_within_constraint && !scenario.includes(world) => Ok(()),
         (Scope::Node(check), Some(me)) => check(protocol, me, &nodes[me.index()]),
         (Scope::Node(check), None) => {
@@ -169,8 +168,13 @@ fn evaluate<P: Protocol>(
         (Scope::Nodes(check) | Scope::Quiescent(check), _) => check(protocol, nodes),
         (Scope::World(check), _) => check(protocol, world),
         (Scope::Converges(within, predicate), _) => {
-            check_converges(scenario, nodes, *within, predicate)
+            return check_converges(scenario, nodes, *within, predicate);
         }
         (Scope::Recovers(..) | Scope::Temporal(_) | Scope::History(_), _) => Ok(()),
+    };
+    // `map_err` costs a call in an unoptimised crate.
+    match result {
+        Ok(()) => Ok(()),
+        Err(error) => Err(error.into()),
     }
 }

@@ -20,7 +20,7 @@ use std::collections::BinaryHeap;
 use std::sync::Arc;
 
 use rand_chacha::ChaCha8Rng;
-use splitbrain_invariants::{InvariantError, InvariantResult, violated};
+use splitbrain_invariants::{InvariantError, InvariantResult};
 
 use crate::protocol::connections::Outage;
 use crate::protocol::mailbox::Deferred;
@@ -28,7 +28,7 @@ use crate::protocol::node::try_user_code;
 use crate::protocol::{
     Chooser, Delay, Envelope, NodeId, Nodes, Occurrence, Outbox, Protocol, Shared, Span,
 };
-use crate::scenario::{NodesFn, Scenario};
+use crate::scenario::{CheckResult, NodesFn, Reason, Scenario};
 use crate::system::untyped::{
     AnyNode, AnyNodes, AnyOccurrence, AnyOutbox, AnyProtocol, AnyScenario, AnyWorld, Value,
     untyped_nodes, untyped_predicate,
@@ -51,7 +51,7 @@ pub(crate) fn check_converges<P: Protocol>(
     nodes: &Nodes<P>,
     within: Span,
     predicate: &Arc<NodesFn<P, InvariantResult>>,
-) -> InvariantResult {
+) -> CheckResult {
     let Err(error) = predicate(&scenario.protocol, nodes) else { return Ok(()) };
     let nodes = untyped_nodes(nodes);
     Continuation::new(&scenario.erased(), &nodes).check_converges(
@@ -224,27 +224,23 @@ impl<'a> Continuation<'a> {
         within: Span,
         mut error: InvariantError,
         predicate: &NodesFn<AnyProtocol, InvariantResult>,
-    ) -> InvariantResult {
+    ) -> CheckResult {
         let mut steps = 0;
         while steps < MAX_STEPS {
             match self.next(within.as_micros()) {
                 Some(Ok(false)) => continue,
                 Some(Ok(true)) => steps += 1,
-                Some(Err(panicked)) => return violated(panicked),
-                None => {
-                    return violated(format!(
-                        "without further faults, not within {within}: {error}"
-                    ));
-                }
+                Some(Err(panic)) => return Err(panic),
+                None => return Err(Reason::of_convergence(within, error)),
             }
             match predicate(&self.scenario.protocol, &self.nodes) {
                 Ok(()) => return Ok(()),
                 Err(latest) => error = latest,
             }
         }
-        violated(format!(
+        Err(Reason::stated(format!(
             "without further faults, not after {MAX_STEPS} steps, which take less than {within}"
-        ))
+        )))
     }
 
     /// Schedules the reports of a perfect failure detector about the nodes that are down.
@@ -298,7 +294,7 @@ impl<'a> Continuation<'a> {
 
     /// Processes the next event, and returns whether a handler was called, or the panic of that
     /// handler. Returns `None` if no event is due by `end`.
-    fn next(&mut self, end: u64) -> Option<Result<bool, String>> {
+    fn next(&mut self, end: u64) -> Option<Result<bool, Reason>> {
         let nodes = &self.nodes;
         let protocol = &self.scenario.protocol;
         let can_receive = |to: NodeId, from, message: &Value| {
@@ -353,7 +349,7 @@ impl<'a> Continuation<'a> {
         Some(self.handle(me, occurrence))
     }
 
-    fn handle(&mut self, me: NodeId, occurrence: AnyOccurrence) -> Result<bool, String> {
+    fn handle(&mut self, me: NodeId, occurrence: AnyOccurrence) -> Result<bool, Reason> {
         let ticks = self.now / self.scenario.clocks.tick.as_micros().max(1);
         // The node's choices are sampled from its own stream.
         self.out.choices.chooser = Chooser::Random(self.take_stream(me));
@@ -391,7 +387,7 @@ impl<'a> Continuation<'a> {
                 events,
             });
         }
-        result.map_err(|panicked| format!("{me}'s handler panicked: {}", panicked.0))?;
+        result.map_err(|panic| Reason::of_step_panic(me, panic))?;
 
         self.marks.extend_from_slice(&self.out.marks);
         for (timer, delay) in std::mem::take(&mut self.out.timers) {

@@ -3,9 +3,9 @@
 use std::any::Any;
 
 use crate::protocol::node::try_user_code;
-use crate::protocol::{Act, Node, NodeId, Outbox, Panicked, Protocol, Step};
-use crate::scenario::MonitorState;
-use crate::scenario::invariant::{Goal, GoalCondition, Observed, panic_as_violation};
+use crate::protocol::{Act, Node, NodeId, Outbox, Panic, Protocol, Step};
+use crate::scenario::invariant::{Goal, GoalCondition, Observed};
+use crate::scenario::{MonitorState, Reason};
 use crate::system::untyped::AnyProtocol;
 
 /// What was observed during a step, apart from the resulting state.
@@ -19,8 +19,8 @@ pub(crate) struct Observations {
     pub(crate) changed: Vec<usize>,
     /// Whether a handler has called [`Outbox::sample`], in this step or an earlier one.
     pub(crate) has_sampled: bool,
-    /// The first panic of a goal.
-    pub(crate) panicked: Option<Panicked>,
+    /// The panic of the handler, or else the first of a goal.
+    pub(crate) panicked: Option<Panic>,
     /// The index of the monitor or goal that is running. Goals are numbered after the monitors.
     pub(crate) running: Option<usize>,
 }
@@ -126,13 +126,13 @@ impl<'a, P: Protocol> Dispatcher<'a, P> {
 
     /// Attributes a panic to the monitor or goal that was running, and returns its index. A panic
     /// in a monitor violates its invariant.
-    pub(crate) fn attribute_panic(&mut self, panicked: &Panicked) -> usize {
+    pub(crate) fn attribute_panic(&mut self, panicked: &Panic) -> usize {
         let index = self.observations.running.take().expect("someone was seeing something");
         match self.monitors.get_mut(index) {
-            Some(monitor) => monitor.violation = panic_as_violation(Err(panicked.clone())).err(),
+            Some(monitor) => monitor.violation = Some(Reason::of_check_panic(panicked.clone())),
             None => {
                 let goal = &self.goals[index - self.monitors.len()];
-                let panicked = Panicked::of_goal(goal.name, panicked);
+                let panicked = panicked.clone().in_goal(goal.name);
                 self.observations.panicked.get_or_insert(panicked);
             }
         }

@@ -5,18 +5,17 @@ use std::collections::BTreeSet;
 
 use rand_chacha::ChaCha8Rng;
 
-use crate::protocol::{Act, NodeId, Outbox, Protocol, Step};
+use crate::protocol::{Act, NodeId, Outbox, Panic, Protocol, Step};
 use crate::scenario::bounds::Assumption;
-use crate::scenario::failure::FailureFacts;
 use crate::scenario::rebuilding::rebuilding;
-use crate::scenario::{Bound, DETERMINISTIC, Faults, Scenario, TimerBound, Violation};
+use crate::scenario::{Bound, DETERMINISTIC, Failure, Faults, Scenario, TimerBound, Violation};
 use crate::system::starts::{
     check_start_count, initial_step_count, system_start, system_start_count,
 };
 use crate::system::untyped::{
     AnyOutbox, AnyProtocol, AnyScenario, AnyStep, typed_steps, untyped_steps,
 };
-use crate::system::{Answer, LivenessViolation, SearchState, Start};
+use crate::system::{Answer, LastStep, LivenessViolation, SearchState, Start};
 use crate::util::lists::distinct;
 use crate::util::random::{Purpose, below, stream};
 use crate::util::words::pluralize;
@@ -35,6 +34,14 @@ pub enum Replay<P: Protocol = AnyProtocol> {
     RanToEnd,
     /// A step was not enabled, so the system diverged from the trace.
     WentAnotherWay(Box<ReplayDivergence<P>>),
+}
+
+/// Like [`Replay`], in the engine's own terms.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Replayed {
+    Fails { steps: usize, failure: Failure },
+    RanToEnd,
+    Diverges(Box<ReplayDivergence>),
 }
 
 /// The point at which a replay diverged from its trace.
@@ -63,110 +70,114 @@ pub fn replay<P: Protocol>(
     steps: &[Step<P>],
     invariant: Option<&str>,
 ) -> Replay<P> {
-    replay_with(&scenario.erased(), &untyped_steps(steps), invariant, &mut |_, _| {}).typed()
+    replayed(&scenario.erased(), &untyped_steps(steps), invariant).to_replay()
 }
 
-/// Like [`replay`], but calls `on_state` with each state and the step that led to it.
+/// Like [`replay`], in the engine's own terms.
+pub(crate) fn replayed(
+    scenario: &AnyScenario,
+    steps: &[AnyStep],
+    invariant: Option<&str>,
+) -> Replayed {
+    replay_with(scenario, steps, invariant, &mut |_, _| {})
+}
+
+/// Like [`replayed`], but calls `on_state` with each state and the step that led to it.
 pub(crate) fn replay_with(
     scenario: &AnyScenario,
     steps: &[AnyStep],
     invariant: Option<&str>,
     on_state: &mut dyn FnMut(Option<&AnyStep>, &SearchState),
-) -> Replay {
-    let mut out = scenario.outbox();
+) -> Replayed {
+    let diverges = |at: usize, why, enabled| {
+        Replayed::Diverges(Box::new(ReplayDivergence { at, step: steps[at].clone(), why, enabled }))
+    };
+
     let initial_steps = initial_step_count(steps);
-    let mut state = match Start::from_trace_strict(scenario, steps) {
-        Ok(start) => start.state,
-        Err((index, reason)) => {
+    let Start { mut state, observations, .. } = match Start::from_trace_strict(scenario, steps) {
+        Ok(start) => start,
+        Err((index, why)) => {
             let all = check_start_count(scenario).map_or(Vec::new(), |()| Start::all(scenario));
-            let enabled = distinct(all.into_iter().flat_map(|start| start.steps));
-            let step = steps[index].clone();
-            return Replay::WentAnotherWay(Box::new(ReplayDivergence {
-                at: index,
-                step,
-                why: reason,
-                enabled,
-            }));
+            return diverges(index, why, distinct(all.into_iter().flat_map(|start| start.steps)));
         }
     };
-    let find_violation =
-        |state: &SearchState, changed| state.violation(scenario, changed, invariant);
     on_state(None, &state);
-    if let Some(violation) = find_violation(&state, None) {
-        return Replay::Breaks { steps: initial_steps, violation };
+    if let Some(failure) = state.failure(scenario, LastStep::start(&observations), invariant) {
+        return Replayed::Fails { steps: initial_steps, failure };
     }
+
+    let mut out = scenario.outbox();
     for (index, step) in steps.iter().enumerate().skip(initial_steps) {
         // Nondeterminism shows only when a handler is called twice.
         let before = (invariant == Some(DETERMINISTIC)).then(|| state.clone());
-        if let Err(reason) = step_in_place(scenario, &mut state, step, &mut out) {
-            let before = replay_all(scenario, &steps[..index]).unwrap_or(state);
-            let enabled = enabled_steps(scenario, &before);
-            return Replay::WentAnotherWay(Box::new(ReplayDivergence {
-                at: index,
-                step: step.clone(),
-                why: reason,
-                enabled,
-            }));
-        }
+        let panic = match step_in_place(scenario, &mut state, step, &mut out) {
+            Ok(panic) => panic,
+            Err(why) => {
+                let before = replay_all(scenario, &steps[..index]).unwrap_or(state);
+                return diverges(index, why, enabled_steps(scenario, &before));
+            }
+        };
         on_state(Some(step), &state);
+
         if let Some(mut repeated) = before {
-            let first = handler_result(&state, step, &out);
-            repeated.take(scenario, step, &mut out);
-            let second = handler_result(&repeated, step, &out);
+            let first = handler_result(&state, step, panic.as_ref(), &out);
+            let panic = repeated.take(scenario, step, &mut out).panicked;
+            let second = handler_result(&repeated, step, panic.as_ref(), &out);
             if first != second {
-                let violation = Violation::nondeterminism(step, &first.diff(&second));
-                return Replay::Breaks { steps: index + 1, violation };
+                let failure = Failure::of_nondeterminism(step, &first.diff(&second));
+                return Replayed::Fails { steps: index + 1, failure };
             }
         }
-        if let Some(violation) = find_violation(&state, Some(step.node)) {
-            return Replay::Breaks { steps: index + 1, violation };
+
+        let last = LastStep::at(step.node, panic.as_ref());
+        if let Some(failure) = state.failure(scenario, last, invariant) {
+            return Replayed::Fails { steps: index + 1, failure };
         }
     }
-    if let Some(LivenessViolation { violation, .. }) =
-        LivenessViolation::find(scenario, steps, invariant)
-    {
-        return Replay::Breaks { steps: steps.len(), violation };
-    }
-    // Faults stop at the end of the trace.
-    match state.recovery_violation(scenario, invariant) {
-        Some((violation, _)) => Replay::Breaks { steps: steps.len(), violation },
-        None => Replay::RanToEnd,
+
+    // The trace may be a lasso. Otherwise faults stop at its end.
+    let lasso = LivenessViolation::find(scenario, steps, invariant).map(|found| found.violation);
+    match lasso.or_else(|| Some(state.recovery_violation(scenario, invariant)?.0)) {
+        Some(failure) => Replayed::Fails { steps: steps.len(), failure },
+        None => Replayed::RanToEnd,
     }
 }
 
-/// If equal changes give a document two views within `steps`, returns that violation and the number
+/// If equal changes give a document two views within `steps`, returns that failure and the number
 /// of its steps. An engine sees such a bug as a nondeterministic handler.
 pub(crate) fn find_two_views(
     scenario: &AnyScenario,
     steps: &[AnyStep],
-) -> Option<(Violation, usize)> {
+) -> Option<(Failure, usize)> {
     let invariant = scenario.document_invariant()?.name;
-    let Replay::Breaks { steps, violation } =
-        replay(&rebuilding(Cow::Borrowed(scenario)), steps, Some(invariant))
-    else {
-        return None;
-    };
-    FailureFacts::of(scenario, &violation).has_two_views().then_some((violation, steps))
+    match replayed(&rebuilding(Cow::Borrowed(scenario)), steps, Some(invariant)) {
+        Replayed::Fails { steps, failure } if failure.has_two_views() => Some((failure, steps)),
+        _ => None,
+    }
 }
 
 /// Returns the result of the handler call that led to `state`.
-fn handler_result(state: &SearchState, step: &AnyStep, out: &AnyOutbox) -> Answer {
-    let panicked = state.panicked.as_ref().map(|(_, panicked)| panicked);
-    Answer::capture(&state.world.nodes[step.node.index()], panicked, out)
+fn handler_result(
+    state: &SearchState,
+    step: &AnyStep,
+    panic: Option<&Panic>,
+    out: &AnyOutbox,
+) -> Answer {
+    Answer::capture(&state.world.nodes[step.node.index()], panic, out)
 }
 
-/// Takes a step exactly as recorded. If it cannot happen, returns the reason and leaves `state`
-/// unchanged.
+/// Takes a step exactly as recorded, and returns its panic, if any. If it cannot happen, returns the
+/// reason and leaves `state` unchanged.
 pub(crate) fn try_step<P: Protocol>(
     scenario: &Scenario<P>,
     state: &mut SearchState<P>,
     step: &Step<P>,
     out: &mut Outbox<P>,
-) -> Result<(), String> {
+) -> Result<Option<Panic>, String> {
     let mut next = state.clone();
-    step_in_place(scenario, &mut next, step, out)?;
+    let panic = step_in_place(scenario, &mut next, step, out)?;
     *state = next;
-    Ok(())
+    Ok(panic)
 }
 
 /// Like [`try_step`], but may leave `state` changed on failure.
@@ -175,12 +186,12 @@ pub(crate) fn step_in_place<P: Protocol>(
     state: &mut SearchState<P>,
     step: &Step<P>,
     out: &mut Outbox<P>,
-) -> Result<(), String> {
+) -> Result<Option<Panic>, String> {
     if let Some((node, _)) = &state.panicked {
         return Err(format!("{node}'s handler panicked before it"));
     }
     state.world.possible(scenario, step)?;
-    state.take(scenario, step, out);
+    let panic = state.take(scenario, step, out).panicked;
     let taken: Vec<u32> = out.choices.taken();
     if state.panicked.is_none() && taken != step.choices {
         return Err(format!(
@@ -188,7 +199,7 @@ pub(crate) fn step_in_place<P: Protocol>(
             step.choices
         ));
     }
-    Ok(())
+    Ok(panic)
 }
 
 /// Returns the enabled steps, ignoring budgets. Faults are limited to the kinds that the scenario
@@ -298,7 +309,7 @@ pub fn replay_all<P: Protocol>(
     let mut out = scenario.outbox();
     let mut state = Start::from_trace_strict(scenario, steps).map_err(|(_, reason)| reason)?.state;
     let mut rest = steps[initial_step_count(steps)..].iter();
-    rest.try_for_each(|step| step_in_place(scenario, &mut state, step, &mut out))?;
+    rest.try_for_each(|step| step_in_place(scenario, &mut state, step, &mut out).map(drop))?;
     Ok(state)
 }
 
@@ -368,20 +379,28 @@ pub(crate) fn sample_step(
     }
 }
 
-impl Replay {
-    pub(crate) fn typed<P: Protocol>(self) -> Replay<P> {
-        let convert = |step: AnyStep| typed_steps(&[step]).remove(0);
+impl Replayed {
+    pub(crate) fn failure(self) -> Option<Failure> {
         match self {
-            Replay::Breaks { steps, violation } => Replay::Breaks { steps, violation },
-            Replay::RanToEnd => Replay::RanToEnd,
-            Replay::WentAnotherWay(divergence) => {
-                let ReplayDivergence { at: index, step, why: reason, enabled } = *divergence;
-                let enabled = typed_steps(&enabled);
+            Replayed::Fails { failure, .. } => Some(failure),
+            Replayed::RanToEnd | Replayed::Diverges(_) => None,
+        }
+    }
+
+    /// Returns the view of the released type.
+    pub(crate) fn to_replay<P: Protocol>(&self) -> Replay<P> {
+        match self {
+            Replayed::Fails { steps, failure } => {
+                Replay::Breaks { steps: *steps, violation: failure.to_violation() }
+            }
+            Replayed::RanToEnd => Replay::RanToEnd,
+            Replayed::Diverges(divergence) => {
+                let ReplayDivergence { at, step, why, enabled } = &**divergence;
                 Replay::WentAnotherWay(Box::new(ReplayDivergence {
-                    at: index,
-                    step: convert(step),
-                    why: reason,
-                    enabled,
+                    at: *at,
+                    step: typed_steps(std::slice::from_ref(step)).remove(0),
+                    why: why.clone(),
+                    enabled: typed_steps(enabled),
                 }))
             }
         }

@@ -5,12 +5,13 @@ use std::sync::Arc;
 
 use crate::protocol::node::try_user_code;
 use crate::protocol::{
-    Act, Chooser, ClientId, Envelope, Links, Node, NodeId, Outbox, Panicked, Protocol, Step, World,
+    Act, Chooser, ClientId, Envelope, Links, Node, NodeId, Outbox, Panic, Panicked, Protocol, Step,
+    World,
 };
 use crate::scenario::invariant::{Goal, GoalCondition};
 use crate::scenario::{
-    Bound, BudgetUsage, Invariant, MonitorState, NO_PANIC, RefinementKind, Scenario, Scope,
-    Violation,
+    Bound, BudgetUsage, Failure, Invariant, MonitorState, NO_PANIC, Reason, RefinementKind,
+    Scenario, Scope, Violation,
 };
 use crate::system::checks::{check_invariant, violated_before_panic};
 use crate::system::refinement::{observe_action, typed_action};
@@ -29,6 +30,29 @@ pub struct SearchState<P: Protocol = AnyProtocol> {
     pub watches: Arc<Vec<MonitorState<P>>>,
     /// The node whose handler panicked, and the panic. No step is enabled after a panic.
     pub panicked: Option<(NodeId, Panicked)>,
+}
+
+/// What a check needs to know of the step that has led to a state.
+#[derive(Clone, Copy)]
+pub(crate) struct LastStep<'a> {
+    /// Its node, or `None` to check all nodes.
+    pub(crate) node: Option<NodeId>,
+    /// Its panic. The state has only the message, and not the site.
+    pub(crate) panic: Option<&'a Panic>,
+}
+
+impl<'a> LastStep<'a> {
+    /// For a state that has not panicked, or where the site does not matter.
+    pub(crate) const UNKNOWN: LastStep<'static> = LastStep { node: None, panic: None };
+
+    pub(crate) fn at(node: NodeId, panic: Option<&'a Panic>) -> Self {
+        LastStep { node: Some(node), panic }
+    }
+
+    /// For the start of all nodes.
+    pub(crate) fn start(observations: &'a Observations) -> Self {
+        LastStep { node: None, panic: observations.panicked.as_ref() }
+    }
 }
 
 impl<P: Protocol> SearchState<P> {
@@ -51,6 +75,7 @@ impl<P: Protocol> SearchState<P> {
         for step in &path[initial_step_count(path)..] {
             let more = state.take(scenario, step, &mut out);
             observations.goals.extend(more.goals);
+            observations.panicked = more.panicked;
         }
         (state, observations)
     }
@@ -171,8 +196,9 @@ impl<P: Protocol> SearchState<P> {
         out.choices.chooser = Chooser::Script(step.choices.clone());
         let mut observations = Observations::default();
         let before = scenario.maps_states().then(|| self.mapped(scenario));
-        if let Err(panicked) = self.world.apply(scenario, step, out) {
-            self.panicked = Some((step.node, panicked));
+        if let Err(panic) = self.world.apply(scenario, step, out) {
+            self.panicked = Some((step.node, panic.to_panicked()));
+            observations.panicked = Some(panic);
             return observations;
         }
         observations.has_sampled = out.choices.has_sampled;
@@ -185,7 +211,7 @@ impl<P: Protocol> SearchState<P> {
             Dispatcher::new(&scenario.protocol, &scenario.goals, monitors, &mut observations)
                 .observe_step(step, node, out);
         }
-        self.panicked = observations.panicked.take().map(|panicked| (step.node, panicked));
+        self.panicked = observations.panicked.as_ref().map(|it| (step.node, it.to_panicked()));
         observations.marks.extend_from_slice(&out.marks);
         if let Act::Timeout(action) = &step.act
             && scenario.has_refinement(RefinementKind::Actions)
@@ -206,6 +232,12 @@ impl<P: Protocol> SearchState<P> {
         observations
     }
 
+    /// Returns why no step is enabled after a panic.
+    pub(crate) fn panic_reason(&self) -> Option<String> {
+        let (node, panicked) = self.panicked.as_ref()?;
+        Some(Reason::of_step_panic(*node, Panic::from_panicked(panicked)).to_string())
+    }
+
     fn mapped(&self, scenario: &Scenario<P>) -> MappedStates {
         MappedStates::of(&scenario.protocol, &self.world, &self.watches)
     }
@@ -213,11 +245,20 @@ impl<P: Protocol> SearchState<P> {
     /// Returns every invariant that is violated in this state. `changed` is the node whose step led
     /// here, or `None` to check all nodes.
     pub fn violations(&self, scenario: &Scenario<P>, changed: Option<NodeId>) -> Vec<Violation> {
+        let last = LastStep { node: changed, panic: None };
+        self.failures(scenario, last).iter().map(Failure::to_violation).collect()
+    }
+
+    /// Like [`violations`](Self::violations), in the engine's own terms.
+    pub(crate) fn failures(&self, scenario: &Scenario<P>, last: LastStep<'_>) -> Vec<Failure> {
         if let Some((node, panicked)) = &self.panicked {
+            let panic = last.panic.cloned().unwrap_or_else(|| Panic::from_panicked(panicked));
             let mut found = violated_before_panic(scenario, &self.world);
-            found.push(Violation::of_panic(panicked.reason_in(&scenario.protocol, *node)));
+            found.push(Failure::of_panic(&scenario.protocol, *node, panic));
             return found;
         }
+
+        let changed = last.node;
         let waits = |invariant: &Invariant<P>| matches!(invariant.scope, Scope::Quiescent(_));
         let quiescent = scenario.invariants.iter().any(waits) && self.world.is_idle(scenario);
         let must_converge = if scenario.delivers_after_restart() {
@@ -230,16 +271,15 @@ impl<P: Protocol> SearchState<P> {
         violations_of(scenario, &self.world, &self.watches, scope)
     }
 
-    /// Returns the violation of the named invariant in this state, or of any if `name` is `None`.
-    pub(crate) fn violation(
+    /// Returns the failure of the named invariant in this state, or of any if `name` is `None`.
+    pub(crate) fn failure(
         &self,
         scenario: &Scenario<P>,
-        changed: Option<NodeId>,
+        last: LastStep<'_>,
         name: Option<&str>,
-    ) -> Option<Violation> {
-        let mut violations = self.violations(scenario, changed).into_iter();
-        let found =
-            violations.find(|violation| name.is_none_or(|name| name == violation.invariant));
+    ) -> Option<Failure> {
+        let mut failures = self.failures(scenario, last).into_iter();
+        let found = failures.find(|failure| name.is_none_or(|name| name == failure.invariant));
         found.or_else(|| {
             let goals = scenario.goals.iter().chain(&scenario.storm.progress);
             let goals = goals.filter(|_| name.is_none_or(|name| name == NO_PANIC));
@@ -248,15 +288,11 @@ impl<P: Protocol> SearchState<P> {
     }
 
     /// Returns whether this state reaches a goal on the nodes. The error is a panic of the goal.
-    pub(crate) fn reaches(
-        &self,
-        scenario: &Scenario<P>,
-        goal: &Goal<P>,
-    ) -> Result<bool, Violation> {
+    pub(crate) fn reaches(&self, scenario: &Scenario<P>, goal: &Goal<P>) -> Result<bool, Failure> {
         match &goal.condition {
             GoalCondition::Nodes(reached) if self.panicked.is_none() => {
                 try_user_code(|| reached(&scenario.protocol, &self.world.nodes))
-                    .map_err(|panicked| Violation::of_goal(goal.name, &panicked))
+                    .map_err(|panic| Failure::of_goal_panic(panic.in_goal(goal.name)))
             }
             GoalCondition::Nodes(_) | GoalCondition::Observed(_) => Ok(false),
         }
@@ -339,7 +375,7 @@ pub(crate) fn violations_of<P: Protocol>(
     world: &World<P>,
     monitors: &[MonitorState<P>],
     scope: CheckScope,
-) -> Vec<Violation> {
+) -> Vec<Failure> {
     let mut found = Vec::new();
     let mut monitors = monitors.iter();
     for invariant in &scenario.invariants {
@@ -352,29 +388,11 @@ pub(crate) fn violations_of<P: Protocol>(
             }
             _ => check_invariant(invariant, scenario, world, scope.changed),
         };
-        if let Err(violation) = result {
-            let reason = violation.to_string();
-            found.push(Violation { invariant: invariant.name.to_string(), reason });
+        if let Err(reason) = result {
+            found.push(Failure::of(scenario, invariant.name, reason));
         }
     }
     found
-}
-
-impl Violation {
-    /// Returns the placeholder for a run that violates nothing.
-    pub(crate) fn none() -> Violation {
-        Violation { invariant: String::new(), reason: String::new() }
-    }
-
-    /// Returns the violation for a panic.
-    pub(crate) fn of_panic(reason: String) -> Violation {
-        Violation { invariant: NO_PANIC.to_string(), reason }
-    }
-
-    /// Returns the violation for a goal on the nodes that panicked.
-    pub(crate) fn of_goal(goal: &str, panicked: &Panicked) -> Violation {
-        Violation::of_panic(Panicked::of_goal(goal, panicked).0)
-    }
 }
 
 /// Returns a fresh monitor for each history invariant, in order.

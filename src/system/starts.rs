@@ -6,12 +6,12 @@
 use std::collections::BTreeMap;
 
 use crate::protocol::node::try_user_code;
-use crate::protocol::{Act, Chooser, Node, NodeId, Outbox, Protocol, Shared, Step, World};
-use crate::scenario::{BudgetUsage, Scenario};
+use crate::protocol::{Act, Chooser, Node, NodeId, Outbox, Panic, Protocol, Shared, Step, World};
+use crate::scenario::{BudgetUsage, Failure, Scenario};
 use crate::system::refinement::check_initial_state;
 use crate::system::search_state::initial_monitors;
 use crate::system::untyped::AnyProtocol;
-use crate::system::{Dispatcher, Observations, SearchState};
+use crate::system::{Dispatcher, LastStep, Observations, SearchState};
 
 /// An initial state, with the choices that lead to it.
 pub(crate) struct Start<P: Protocol = AnyProtocol> {
@@ -23,6 +23,8 @@ pub(crate) struct Start<P: Protocol = AnyProtocol> {
     pub(crate) observations: Observations,
     /// Whether a search expands this state.
     pub(crate) in_constraint: bool,
+    /// Other choices that lead to this state by a panic on another line, which a state does not record.
+    pub(crate) twins: Vec<(Vec<Step<P>>, Panic)>,
 }
 
 /// Returns the number of steps at the start of a trace that record initial choices.
@@ -152,11 +154,7 @@ impl<P: Protocol> Start<P> {
             let (start, next) =
                 Start::with_choices(scenario, |me| taken[me.index()].clone(), &mut out);
             match seen.get(&start.state) {
-                Some(&index) => {
-                    let observations = &mut found[index].observations;
-                    observations.goals.extend(start.observations.goals);
-                    observations.marks.extend(start.observations.marks);
-                }
+                Some(&index) => found[index].merge(start),
                 None => {
                     seen.insert(start.state.clone(), found.len());
                     found.push(start);
@@ -168,13 +166,38 @@ impl<P: Protocol> Start<P> {
         }
     }
 
+    fn merge(&mut self, Start { steps, observations, .. }: Start<P>) {
+        self.observations.goals.extend(observations.goals);
+        self.observations.marks.extend(observations.marks);
+
+        let mut panics = self.observations.panicked.iter().chain(self.twins.iter().map(|it| &it.1));
+        if let Some(panic) = observations.panicked
+            && panics.all(|known| *known != panic)
+        {
+            self.twins.push((steps, panic));
+        }
+    }
+
+    /// Returns the failures of this state, each with the choices that lead to it.
+    pub(crate) fn failures(&self, scenario: &Scenario<P>) -> Vec<(Failure, &[Step<P>])> {
+        let own = (&self.steps, self.observations.panicked.as_ref());
+        let twins = self.twins.iter().map(|(steps, panic)| (steps, Some(panic)));
+        let mut found = Vec::new();
+        for (steps, panic) in [own].into_iter().chain(twins) {
+            let failures = self.state.failures(scenario, LastStep { node: None, panic });
+            found.extend(failures.into_iter().map(|failure| (failure, &steps[..])));
+        }
+        found
+    }
+
     /// Returns the states in which a search begins: the state after `path` or, if that is empty, all
     /// initial states. If there are several, those outside the state constraint are checked but not
     /// expanded.
     pub(crate) fn of_search(scenario: &Scenario<P>, path: &[Step<P>]) -> Vec<Start<P>> {
         if !path.is_empty() {
             let (state, observations) = SearchState::after_trace(scenario, path);
-            return vec![Start { steps: Vec::new(), state, observations, in_constraint: true }];
+            let (steps, twins) = Default::default();
+            return vec![Start { steps, state, observations, in_constraint: true, twins }];
         }
         let mut starts = Start::all(scenario);
         let is_within = |start: &Start<P>| {
@@ -212,21 +235,22 @@ impl<P: Protocol> Start<P> {
             record(me, out);
             dispatcher.observe_events(me, node, out);
         });
-        let (world, panicked) = match started {
+        let (world, node) = match started {
             Ok(world) => {
                 check_initial_state(scenario, &world, &mut monitors);
-                (world, None)
+                (world, NodeId(0))
             }
-            Err(panicked) => {
-                record(panicked.0, out);
-                (world_after_panic(scenario, &steps), Some(panicked))
+            Err((node, panic)) => {
+                record(node, out);
+                observations.panicked = Some(panic);
+                (world_after_panic(scenario, &steps), node)
             }
         };
-        let panicked =
-            panicked.or(observations.panicked.take().map(|panicked| (NodeId(0), panicked)));
+
+        let panicked = observations.panicked.as_ref().map(|panic| (node, panic.to_panicked()));
         observations.has_sampled = out.choices.has_sampled;
         let usage = BudgetUsage::new(scenario).into();
         let state = SearchState { world, ledger: usage, watches: monitors.into(), panicked };
-        (Start { steps, state, observations, in_constraint: true }, next)
+        (Start { steps, state, observations, in_constraint: true, twins: Vec::new() }, next)
     }
 }

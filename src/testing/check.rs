@@ -187,7 +187,8 @@ impl CheckOptions {
     }
 
     /// Continues past the violations of `invariant` whose reason contains `text`, so that one bug does
-    /// not hide the next. Each ends its own run, or its path in a search.
+    /// not hide the next. Each ends its own run, or its path in a search. For a panic, `text` may also be
+    /// its line, such as `"node.rs:70"`.
     ///
     /// If one occurs, the verdict is still *violated*. To assert that nothing else is wrong, call
     /// [`assert_no_violation_except_known`](Checked::assert_no_violation_except_known) or
@@ -392,7 +393,8 @@ fn add_known(finding: &mut FinishedFinding, known: &[Occurrences], scenario: &An
     for first in known.iter().filter_map(|known| known.first.clone()) {
         facts.properties.retain(|(name, _)| *name != first.invariant);
         if !matches!(finding.verdict, Verdict::Violated { .. }) {
-            let evidence = Evidence { violation: Some(first), ..Evidence::default() };
+            let evidence =
+                Evidence { violation: Some(first.to_violation()), ..Evidence::default() };
             finding.verdict = evidence.verdict().with_node_names(scenario);
         }
     }

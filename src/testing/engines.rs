@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use crate::counterexample::Counterexample;
 use crate::counterexample::findings::{finish_search, finish_simulation};
 use crate::counterexample::finish::Given;
 use crate::explore::{Exploration, ExploreOptions};
@@ -12,8 +11,8 @@ use crate::report::limitations::{
     blocked_timers, drift_note, explored_facts, guard_note, pause_note, simulated_facts, stall_note,
 };
 use crate::report::{explored_verdict, simulated_verdict};
+use crate::scenario::Scenario;
 use crate::scenario::facts::Note;
-use crate::scenario::{Scenario, Violation};
 use crate::shrink::{EarlyStop, Effort};
 use crate::simulate::campaign::{Extras, simulate};
 use crate::simulate::{Campaign, Plans, RunId, Sampler, Simulation};
@@ -171,11 +170,11 @@ pub(super) fn from_exploration(
         explored.found.swap(0, index);
     }
     let finished = finish_search(explored, scenario, given, 1, observer).pop();
-    let counterexample = finished.map(|finished| (finished.scenario, finished.file));
-    if let Some((shrunk, file)) = &counterexample {
-        explored.evidence.violation = Some(violation_in(shrunk, file));
+    if let Some(finished) = &finished {
+        explored.evidence.violation = Some(finished.violation());
         explored.verdict = explored.evidence.verdict();
     }
+    let counterexample = finished.map(|finished| (finished.scenario, finished.file));
 
     let mut caveats = safety_only(scenario, CheckedBy::Exploration);
     caveats.extend(blocked_timers(scenario));
@@ -190,12 +189,6 @@ pub(super) fn from_exploration(
     let headline = scenario.headline();
     let details = Details { verdict_except_known: verdict.clone(), headline, facts, caveats };
     FinishedFinding { verdict, counterexample, details }
-}
-
-/// Returns the violation that a verdict describes: that of the trace which the user gets, and not that of
-/// the run before shrinking.
-fn violation_in(shrunk: &AnyScenario, file: &Counterexample) -> Violation {
-    Violation { invariant: file.invariant.clone(), reason: file.facts(shrunk).text().to_string() }
 }
 
 pub(super) fn run_simulation(
@@ -250,16 +243,15 @@ pub(super) fn from_simulation(
     let effort = (tries > 0).then_some(Effort { tries, states, ..Effort::default() });
     let found = finish_simulation(simulated, &campaign.plans, given, effort, observer);
     let stop = found.as_ref().and_then(|found| EarlyStop::of(&found.shrinking.stages));
-    let counterexample = found.map(|found| (found.scenario, found.file));
-
-    if let Some((shrunk, file)) = &counterexample {
-        simulated.evidence.violation = Some(violation_in(shrunk, file));
+    if let Some(found) = &found {
+        simulated.evidence.violation = Some(found.violation());
     }
+    let counterexample = found.map(|found| (found.scenario, found.file));
 
     // A known violation still fails `assert_holds`.
     let verdict_except_known = simulated_verdict(scenario, simulated);
     if let Some(first) = simulated.known.first() {
-        simulated.evidence.violation.get_or_insert_with(|| first.violation.clone());
+        simulated.evidence.violation.get_or_insert_with(|| first.violation.to_violation());
     }
     let verdict = simulated_verdict(scenario, simulated);
 
@@ -270,7 +262,7 @@ pub(super) fn from_simulation(
         facts.notes.extend(pause_note(scenario, campaign, simulated).map(Note::Other));
         facts.notes.extend(guard_note(scenario, &verdict).map(Note::Other));
         facts.notes.extend(simulated.fitted.skipped_ticks().filter(|_| file.run.is_some()));
-        let shrunk = &file.facts(shrunk).with_cuts(shrunk);
+        let shrunk = &file.failure(shrunk).with_cuts(shrunk);
         facts.notes.extend(drift_note(shrunk, &file.invariant, &file.steps));
         if simulated.failure.as_ref().is_some_and(|original| original.trace != file.steps) {
             facts.notes.extend(early_timeout_note(shrunk, &file.steps));

@@ -4,8 +4,8 @@ use std::path::Path;
 
 use crate::counterexample::Counterexample;
 use crate::explain::RenderedTrace;
+use crate::scenario::DETERMINISTIC;
 use crate::scenario::unreplayable::UnreplayableRun;
-use crate::scenario::{DETERMINISTIC, Violation};
 use crate::shrink::Minimality;
 use crate::simulate::RunId;
 use crate::system::replay::replay_all;
@@ -44,9 +44,8 @@ pub(super) fn save_and_describe(
 
     // A diagram would end at the first step that differs.
     if file.invariant == DETERMINISTIC && replay_all(scenario, &file.steps).is_err() {
-        let violation =
-            Violation { invariant: file.invariant.clone(), reason: file.reason.clone() };
-        let steps = UnreplayableRun::new(scenario, violation, &file.steps).last_steps();
+        let steps =
+            UnreplayableRun::new(scenario, &file.failure(scenario), &file.steps).last_steps();
         return format!(
             "{heading}\n{steps}\n\nnot saved, because these steps are not replayable\n"
         );
@@ -78,7 +77,7 @@ pub(super) fn save_and_describe(
 /// Says what is violated and how that was found, without a final newline.
 #[inline]
 fn heading(scenario: &AnyScenario, file: &Counterexample, rendered: &RenderedTrace) -> String {
-    let reason = scenario.with_node_names(&file.reason);
+    let reason = file.describe(scenario);
     let mut text = format!("`{}` is violated: {reason}\n", file.invariant);
 
     // The reason of a stalled run includes the description.

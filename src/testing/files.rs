@@ -9,10 +9,10 @@ use crate::counterexample::{
 };
 use crate::explain::{Highlights, RenderedTrace, Timeline};
 use crate::play::Play;
-use crate::scenario::reason_format::stable_hash;
 use crate::system::untyped::AnyScenario;
 use crate::testing::watch::LimitWatcher;
 use crate::util::shell;
+use crate::util::words::stable_hash;
 
 /// The suggested folder for regression files, within the package.
 const KEPT: &str = "counterexamples";

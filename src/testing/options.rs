@@ -75,6 +75,7 @@ impl SimulationOptions {
     }
 
     /// Continues with the next run after a violation of `invariant` whose reason contains `text`.
+    /// For a panic, `text` may also be its line, such as `"node.rs:70"`.
     ///
     /// The verdict is still *violated*. To assert that nothing else is wrong, call
     /// [`assert_holds_except_known`](super::Checked::assert_holds_except_known).

@@ -13,12 +13,11 @@ use crate::explain::renderer::{describe_refusal, describe_step};
 use crate::observer::Observer;
 use crate::protocol::Saved;
 use crate::report::{ProofAdvice, Recheck};
-use crate::scenario::Scenario;
-use crate::scenario::failure::FailureFacts;
-use crate::scenario::reason_format::is_panic;
+use crate::scenario::failure::text::may_describe_panic;
 use crate::scenario::verdict::Verdict;
+use crate::scenario::{Failure, Scenario};
 use crate::shrink::FixStatus;
-use crate::system::Replay;
+use crate::system::Replayed;
 use crate::system::untyped::{AnyScenario, Codec, TypedCodec};
 use crate::testing::CheckOptions;
 use crate::testing::failure::{Novelty, save_and_describe};
@@ -54,22 +53,24 @@ fn reproduces(saved: &SavedFile<'_>) -> Result<(), String> {
     let SavedFile { path, name, file, .. } = saved;
     let scenario = &file.restore(saved.declared.clone());
     file.validate(scenario, name).map_err(|error| error.to_string())?;
-    let why = match file.replay(scenario) {
-        Replay::Breaks { steps, violation } if file.is_as_recorded(steps, &violation) => {
-            if let Some(site) = file.panic_site(scenario, &violation.reason) {
+    let why = match file.replayed(scenario) {
+        Replayed::Fails { steps, failure } if file.has_recorded(steps, &failure) => {
+            if failure.is_panic()
+                && let Some(site) = file.panic_site(scenario)
+            {
                 eprintln!("{name}: {site}");
             }
             return Ok(());
         }
-        Replay::Breaks { steps, violation } => {
-            let reason = scenario.with_node_names(&violation.reason);
+        Replayed::Fails { steps, failure } => {
+            let reason = failure.describe(scenario);
+            // A refresh overwrites the file, so it also refuses what only looks like a panic.
+            let panics = |it: &Failure| (it.is_panic(), may_describe_panic(&it.text()));
             let is_reworded = steps == file.length()
-                && violation.invariant == file.invariant
-                && is_panic(&violation.reason) == is_panic(&file.reason);
+                && failure.invariant == file.invariant
+                && panics(&failure) == panics(&file.failure(scenario));
             if is_reworded && std::env::var_os(REFRESH_ENV_VAR).is_some_and(|value| value == "1") {
-                let facts = FailureFacts::of(scenario, &violation).recorded_like(&saved.facts());
-                let refreshed =
-                    Counterexample { reason: facts.to_violation().reason, ..file.clone() };
+                let refreshed = file.with_failure(&failure.recorded(file.markers()));
                 let written = refreshed.text_in(scenario).and_then(|text| write_whole(path, &text));
                 eprintln!("{name}: the reason is now: {reason}");
                 return written.map_err(|error| error.to_string());
@@ -83,27 +84,27 @@ fn reproduces(saved: &SavedFile<'_>) -> Result<(), String> {
             };
             format!(
                 "violates `{}` after step {}: {reason}\nrecorded: after step {}: {}{advice}{}",
-                violation.invariant,
+                failure.invariant,
                 file.step_number(steps),
                 file.steps_taken(),
-                scenario.with_node_names(&file.reason),
-                paragraphs(saved.finish(file.ending_at(steps, violation.clone()), scenario))
+                file.describe(scenario),
+                paragraphs(saved.finish(file.ending_at(steps, &failure), scenario))
             )
         }
-        Replay::RanToEnd if file.breaks_nothing() => return Ok(()),
-        Replay::RanToEnd if file.run.is_some() => format!(
+        Replayed::RanToEnd if file.breaks_nothing() => return Ok(()),
+        Replayed::RanToEnd if file.run.is_some() => format!(
             "the run now reaches `{}`: use `assert_fixed`, or simulate again if its random choices \
              have changed",
             file.invariant
         ),
-        Replay::RanToEnd => format!(
+        Replayed::RanToEnd => format!(
             "`{}` is no longer violated: use `assert_fixed`, or find it again",
             file.invariant
         ),
-        Replay::WentAnotherWay(divergence) if file.run.is_some() => {
+        Replayed::Diverges(divergence) if file.run.is_some() => {
             format!("the run ends differently: {}", divergence.why)
         }
-        Replay::WentAnotherWay(divergence) => format!(
+        Replayed::Diverges(divergence) => format!(
             "step {} ({}) cannot happen any more: {}\nIf the bug is fixed, use `assert_fixed`. \
              Otherwise find it again, and replace the file.",
             file.step_number(divergence.at + 1),
@@ -191,8 +192,8 @@ fn describe_objection(saved: &SavedFile<'_>, kept: &KeptFile, judgement: Judgeme
     let (KeptFile { file, restored }, declared) = (kept, saved.declared);
     let Judgement { replay, evidence, mut counterexample, advice, mut notes, .. } = judgement;
     let why = match (replay, evidence.verdict().with_node_names(declared)) {
-        (Replay::Breaks { steps, violation }, Verdict::Violated { invariant, reason }) => {
-            counterexample = saved.finish(file.ending_at(steps, violation), restored);
+        (Replayed::Fails { steps, failure }, Verdict::Violated { invariant, reason }) => {
+            counterexample = saved.finish(file.ending_at(steps, &failure), restored);
             format!("still violates `{invariant}` after step {}: {reason}", file.step_number(steps))
         }
         (_, Verdict::Violated { invariant, reason }) => {
@@ -302,10 +303,6 @@ impl<'a> SavedFile<'a> {
             property.map_err(|why| format!("{name}: {why}; {}", renamed("invariant")))?;
         }
         Ok(SavedFile { path, name, file, declared, is_outdated })
-    }
-
-    fn facts(&self) -> FailureFacts {
-        self.file.facts(self.declared)
     }
 
     /// Returns the counterexample of a replay that still fails.

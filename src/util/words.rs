@@ -29,3 +29,18 @@ pub fn invisible_character(text: &str, offset: usize) -> String {
         format!("; this line has {name} (U+{:04X}), so type it again", u32::from(ch))
     })
 }
+
+/// Returns a hash that is the same in every build: FNV-1a.
+pub(crate) fn stable_hash(text: &str) -> u64 {
+    let fnv = |hash: u64, byte| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3);
+    text.bytes().fold(0xcbf2_9ce4_8422_2325, fnv)
+}
+
+/// Escapes the control characters in a program's output, so that no terminal interprets them.
+pub fn escape_controls(text: &str) -> String {
+    let mut escaped = String::new();
+    for ch in text.chars() {
+        if ch.is_control() { escaped.extend(ch.escape_default()) } else { escaped.push(ch) }
+    }
+    escaped
+}

@@ -189,12 +189,10 @@ fn only_one_function_derives_verdicts() {
 }
 
 #[test]
-fn markers_are_converted_only_where_a_released_type_or_a_file_enters_or_leaves() {
-    let mut all =
-        Vec::from_iter(["src", "cli/src", "examples/exercises/src"].into_iter().flat_map(sources));
-    let markers =
-        ["[with restarts]", "[with drops]", "[simulation: ", "[signature ", "stop except for"];
-    assert_eq!(with_parts(&all, &markers), ["src/scenario/reason_format.rs"]);
+fn only_one_file_and_the_file_format_parse_a_reason() {
+    const TEXT: &str = "src/scenario/failure/text.rs";
+    let folders = ["src", "cli/src", "async/src", "crates/summary/src", "examples/exercises/src"];
+    let mut all = Vec::from_iter(folders.into_iter().flat_map(sources));
 
     all.retain(|(path, _)| path != "src/scenario/reason_format.rs");
     let users = |word| with_words(&all, &[word]);

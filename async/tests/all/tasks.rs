@@ -4,9 +4,11 @@ use std::future::pending;
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 use std::time::Duration;
 
-use splitbrain::{NodeId, Nothing, RawNode, Verdict, data};
+use splitbrain::simulate::Campaign;
+use splitbrain::{NodeId, Nothing, RawNode, To, Verdict, data};
 use splitbrain_async::tokio::{self, sync::oneshot, time::timeout};
 use splitbrain_async::{Async, Ends, Net, Service};
+use test_support::engine::run_campaign;
 use test_support::golden::{pin, pin_lines};
 
 #[data(Copy, Saved)]
@@ -116,4 +118,35 @@ fn a_panic_names_its_task() {
     let line = PANIC_LINE + 1;
     assert!(reason.contains(&format!("tasks.rs:{line}:")), "{reason}");
     pin(reason);
+}
+
+/// Unwraps nothing, on one of two lines.
+#[data(Saved)]
+struct TwoLines;
+
+impl Service for TwoLines {
+    type Message = Nothing;
+    type Input = bool;
+    type Event = u8;
+    type Memory = Option<u8>;
+
+    async fn run(self, net: Net<TwoLines>, value: Option<u8>) {
+        if net.input().await {
+            net.emit(value.unwrap());
+        }
+        net.emit(value.unwrap());
+    }
+}
+
+#[test]
+fn panics_on_two_lines_are_two_failures_even_inside_a_runtime() {
+    let count = || {
+        let scenario = Async::scenario("two", TwoLines, 1);
+        let scenario = scenario.client([(To::Any, true)]).client([(To::Any, false)]);
+        let campaign = Campaign { keep_going: true, keeps: 5, ..Campaign::new(20, 1) };
+        let simulated = run_campaign(&scenario, &campaign);
+        simulated.failure.iter().chain(&simulated.others).count()
+    };
+    let runtime = ::tokio::runtime::Builder::new_current_thread().build().unwrap();
+    assert_eq!([count(), runtime.block_on(async { count() })], [2, 2]);
 }

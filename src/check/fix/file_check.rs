@@ -12,14 +12,13 @@ use crate::explain::renderer::{describe_refusal, describe_step};
 use crate::observer::Observer;
 use crate::protocol::Protocol;
 use crate::report::ProofAdvice;
-use crate::scenario::Violation;
 use crate::scenario::facts::StopReason;
 use crate::scenario::verdict::Omission;
 use crate::shrink::FixStatus;
 use crate::shrink::fix_status::{has_cause, walk_near};
 use crate::shrink::requests::premature_input;
 use crate::simulate::Rerun;
-use crate::system::Replay;
+use crate::system::Replayed;
 use crate::system::replay::ReplayDivergence;
 use crate::system::untested::key_caveats;
 use crate::system::untyped::{AnyScenario, AnyStep};
@@ -56,7 +55,7 @@ pub(super) fn check_file(
     observer: &mut dyn Observer,
 ) -> Judgement {
     let replay =
-        if fix.claims_repair { replay_repair(file, restored) } else { file.replay(restored) };
+        if fix.claims_repair { replay_repair(file, restored) } else { file.replayed(restored) };
     let result = Judgement::new(replay);
     let mut check = FileCheck { fix, file, observer, result, progress: Progress::default() };
     let restored = check.judge_replay(restored);
@@ -78,24 +77,19 @@ pub(super) fn check_file(
 
 /// Replays a file. A failure of a simulation counts only if a simulation could still have it.
 #[inline]
-fn replay_repair(file: &Counterexample, restored: &AnyScenario) -> Replay {
-    let replay = file.replay(restored);
-    let Replay::Breaks { steps, .. } = replay else { return replay };
+fn replay_repair(file: &Counterexample, restored: &AnyScenario) -> Replayed {
+    let replay = file.replayed(restored);
+    let Replayed::Fails { steps, .. } = replay else { return replay };
     if let Some(stall) = &file.run {
         let is_repaired = stall.is_no_longer_stuck(restored, &file.invariant);
-        return if is_repaired { Replay::RanToEnd } else { replay };
+        return if is_repaired { Replayed::RanToEnd } else { replay };
     }
 
     match premature_input(restored, &file.steps) {
         Some(at) if at < steps && is_simulated(file) => {
             let (step, why) =
                 (file.steps[at].clone(), "its client waits for an answer".to_string());
-            Replay::WentAnotherWay(Box::new(ReplayDivergence {
-                at,
-                step,
-                why,
-                enabled: Vec::new(),
-            }))
+            Replayed::Diverges(Box::new(ReplayDivergence { at, step, why, enabled: Vec::new() }))
         }
         Some(_) | None => replay,
     }
@@ -110,22 +104,22 @@ impl FileCheck<'_> {
     #[inline]
     fn judge_replay(&mut self, restored: &AnyScenario) -> AnyScenario {
         let file = self.file;
-        if let Replay::Breaks { violation, .. } = &self.result.replay {
-            self.result.evidence.violation = Some(violation.clone());
+        if let Replayed::Fails { failure, .. } = &self.result.replay {
+            self.result.evidence.violation = Some(failure.to_violation());
             return restored.clone();
         }
 
         let (replay, restored) = match with_scheduler_of(file, restored) {
-            Some(rescheduled) => (file.replay(&rescheduled), rescheduled),
+            Some(rescheduled) => (file.replayed(&rescheduled), rescheduled),
             None => (self.result.replay.clone(), restored.clone()),
         };
         match replay {
-            Replay::Breaks { steps, violation } => {
+            Replayed::Fails { steps, failure } => {
                 self.result.notes.push("that run has the file's bounds on scheduling".to_string());
-                self.confirm(file.ending_at(steps, violation), &restored);
+                self.confirm(file.ending_at(steps, &failure), &restored);
             }
-            Replay::RanToEnd => self.result.evidence.covered = "as saved".to_string(),
-            Replay::WentAnotherWay(divergence) => {
+            Replayed::RanToEnd => self.result.evidence.covered = "as saved".to_string(),
+            Replayed::Diverges(divergence) => {
                 let step = describe_step(&restored, &divergence.step, false);
                 let step = format!("step {} ({step})", file.step_number(divergence.at + 1));
                 let why = describe_refusal(&restored, &divergence.step, &divergence.why);
@@ -182,7 +176,7 @@ impl FileCheck<'_> {
         request.threads = request.threads.max(self.observer.threads());
         match check_scenario(scenario, self.fix.timer_type, request, self.observer) {
             Ok(mut report) => {
-                report.simulation = self.file.facts(self.fix.declared).simulation();
+                report.simulation = self.file.markers().simulation;
                 Some(report.confirm(self.observer))
             }
             Err(error) => {
@@ -305,8 +299,8 @@ impl FileCheck<'_> {
             |steps: &[AnyStep]| !is_simulated(file) || premature_input(restored, steps).is_none();
         match self.within_limits(|| walk_near(bounded, steps, invariant, walks, &counts)) {
             Some(Ok(None)) => self.progress.sampled += walks,
-            Some(Ok(Some((steps, Violation { invariant, reason })))) => {
-                self.confirm(Counterexample { steps, invariant, reason, ..file.clone() }, restored);
+            Some(Ok(Some((steps, failure)))) => {
+                self.confirm(Counterexample { steps, ..file.with_failure(&failure) }, restored);
             }
             Some(Err(_)) => {
                 let why = "near the saved trace, a sampled schedule had not recovered at its limit \
@@ -323,11 +317,14 @@ impl FileCheck<'_> {
         let file = self.file;
         match self.within_limits(|| stall.still_failing(restored, &file.invariant)) {
             Some(None) => self.progress.sampled += Rerun::REPETITIONS,
-            Some(Some((run, Violation { reason, .. }))) => {
+            Some(Some((run, failure))) => {
                 let note =
                     format!("that is run {}: the file's plan, with other random choices", run.run);
                 self.result.notes.push(note);
-                self.confirm(Counterexample { run: Some(run), reason, ..file.clone() }, restored);
+                self.confirm(
+                    Counterexample { run: Some(run), ..file.with_failure(&failure) },
+                    restored,
+                );
             }
             None => {}
         }
@@ -341,7 +338,7 @@ impl FileCheck<'_> {
             return self.lack_proof(why, ProofAdvice::default());
         }
 
-        let violation = failure.facts(scenario).to_violation();
+        let violation = failure.failure(scenario).to_violation();
         match finish_again(failure, self.file, scenario, self.observer) {
             Ok(found) => self.result.add_failure(found.violation(), Some(found), self.file),
             Err(why) => self.result.omit(Omission::Unconfirmed { violation, why: why.to_string() }),

@@ -8,7 +8,7 @@ use crate::check::fix::{Engines, FixRequest, KeptFile};
 use crate::counterexample::confirm::leaves_a_node_down;
 use crate::counterexample::{Counterexample, FoundBy};
 use crate::protocol::Protocol;
-use crate::scenario::failure::SimulationSetting;
+use crate::scenario::failure::needs::SimulationSetting;
 use crate::scenario::{InvariantKind, NO_PANIC, Scenario};
 use crate::shrink::fix_status::{
     bounded_by, contains, may_depend_on_samples, seems_within_constraint, stays_within_constraint,
@@ -102,7 +102,7 @@ impl FixRequest<'_> {
     #[inline]
     pub(super) fn jobs(&self, file: &Counterexample, restored: &AnyScenario) -> Vec<Job> {
         let mut own = file.with_own_faults(restored.clone(), self.declared);
-        let facts = file.facts(&own);
+        let facts = file.failure(&own);
         let mut declared = facts.with_rebuilds(Cow::Borrowed(self.declared)).into_owned();
         own = facts.for_replay(&own).into_owned();
         own = facts.with_missing_faults(&own).unwrap_or(own);
@@ -246,7 +246,7 @@ impl FixRequest<'_> {
             threads: std::thread::available_parallelism().map_or(1, usize::from),
             seed,
             runs: Some(self.effort.sample(file)),
-            repeats: file.facts(declared).simulation().repeats(),
+            repeats: file.markers().simulation.repeats(),
             ..CheckRequest::default()
         };
 
@@ -270,7 +270,7 @@ impl FixRequest<'_> {
         let declared = self.declared;
         let file = |index: usize| &files[index].file;
         let repeats = CheckRequest::default().repeats_in(declared).unwrap_or(declared.repeats());
-        let setting_of = |index: usize| match file(index).facts(declared).simulation() {
+        let setting_of = |index: usize| match file(index).markers().simulation {
             SimulationSetting::AsDeclared if repeats => SimulationSetting::InputsRepeat,
             SimulationSetting::AsDeclared => SimulationSetting::InputsOnce,
             recorded => recorded,
@@ -336,7 +336,7 @@ fn is_lasso(file: &Counterexample, restored: &AnyScenario) -> bool {
         return invariant.kind() == InvariantKind::Temporal;
     }
     // An old file has no `violation`, and its reason may have been edited.
-    file.facts(restored).kind().is_some()
+    file.failure(restored).kind().is_some()
         || has_loop(file, &restored.clone().configured(&file.protocol))
 }
 

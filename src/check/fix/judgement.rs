@@ -7,10 +7,10 @@ use crate::report::ProofAdvice;
 use crate::scenario::Violation;
 use crate::scenario::verdict::{Evidence, Omission};
 use crate::shrink::FixStatus;
-use crate::system::Replay;
+use crate::system::Replayed;
 
 pub(crate) struct Judgement {
-    pub(crate) replay: Replay,
+    pub(crate) replay: Replayed,
     /// `None` if the replay decides, or if work is missing that no sample makes up for.
     pub(crate) status: Option<FixStatus>,
     pub(crate) evidence: Evidence,
@@ -22,7 +22,7 @@ pub(crate) struct Judgement {
 }
 
 impl Judgement {
-    pub(super) fn new(replay: Replay) -> Judgement {
+    pub(super) fn new(replay: Replayed) -> Judgement {
         let (evidence, notes) = Default::default();
         Judgement { replay, status: None, evidence, counterexample: None, advice: None, notes }
     }
@@ -53,7 +53,7 @@ impl Judgement {
     ) {
         let Violation { invariant, reason } = &violation;
         let (steps, reason) = match &counterexample {
-            Some(found) => (found.file.steps_taken(), found.scenario.with_node_names(reason)),
+            Some(found) => (found.file.steps_taken(), found.scenario.reason_of(&violation)),
             None => (0, reason.clone()),
         };
         if *invariant == file.invariant || file.breaks_nothing() {

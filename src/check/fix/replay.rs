@@ -14,7 +14,7 @@ use crate::report::{Recheck, ReplayDetails, ReplayOutcome, ReplayReport};
 use crate::scenario::Scenario;
 use crate::scenario::verdict::Omission;
 use crate::shrink::FixStatus;
-use crate::system::Replay;
+use crate::system::Replayed;
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::AnyScenario;
 
@@ -109,19 +109,19 @@ impl ReplayReport {
         let KeptFile { file, restored: scenario } = kept;
         let Judgement { replay, status, evidence, counterexample, advice, notes } = judgement;
         let invariant = match &replay {
-            Replay::Breaks { violation, .. } => &violation.invariant,
-            Replay::RanToEnd | Replay::WentAnotherWay(_) => &file.invariant,
+            Replayed::Fails { failure, .. } => &failure.invariant,
+            Replayed::RanToEnd | Replayed::Diverges(_) => &file.invariant,
         };
         let invariant = invariant.clone();
         let starts = initial_step_count(&file.steps);
         let outcome = match replay {
-            Replay::Breaks { steps, violation } => ReplayOutcome::Breaks {
+            Replayed::Fails { steps, failure } => ReplayOutcome::Breaks {
                 after: steps.saturating_sub(starts),
-                as_recorded: file.is_as_recorded(steps, &violation),
-                reason: scenario.with_node_names(&violation.reason),
+                as_recorded: file.has_recorded(steps, &failure),
+                reason: failure.describe(scenario),
             },
-            Replay::RanToEnd => ReplayOutcome::RanToEnd,
-            Replay::WentAnotherWay(divergence) => {
+            Replayed::RanToEnd => ReplayOutcome::RanToEnd,
+            Replayed::Diverges(divergence) => {
                 let describe = |step| describe_step(scenario, step, divergence.at < starts);
                 ReplayOutcome::WentAnotherWay {
                     at: (divergence.at + 1).saturating_sub(starts),

@@ -6,8 +6,7 @@ use crate::check::warnings::warning::name_nodes;
 use crate::check::warnings::{Warning, WarningKind};
 use crate::counterexample::finish::{Finished, Given};
 use crate::protocol::{Act, ClientId, NodeId};
-use crate::scenario::failure::{LaterFaults, SimulationSetting};
-use crate::scenario::reason_format::is_panic;
+use crate::scenario::failure::needs::{LaterFaults, SimulationSetting};
 use crate::system::replay::without_monitors;
 use crate::system::untyped::{AnyScenario, AnyStep};
 
@@ -225,7 +224,7 @@ fn look_for_stuck_inputs(runner: &mut Runner<'_>) {
         return runner.warn(missed(found));
     };
     let refusal = scenario.with_node_names(&scenario.refusal(*input));
-    let (message, advice) = match is_panic(&found.file.reason) {
+    let (message, advice) = match found.file.failure(&found.scenario).is_panic() {
         true => (
             format!("after faults stop, there is a panic while {refusal}"),
             "the scenario's bounds may hide it; add Invariant::responds",

@@ -17,8 +17,8 @@ use crate::counterexample::finish::{Finished, Given};
 use crate::observer::{LimitReached, Observer, Progress};
 use crate::protocol::node::try_user_code;
 use crate::protocol::panic_site::message_of;
-use crate::protocol::{Panicked, watchdog};
-use crate::scenario::failure::SimulationSetting;
+use crate::protocol::{Panic, watchdog};
+use crate::scenario::failure::needs::SimulationSetting;
 use crate::shrink::Effort;
 use crate::simulate::Sampler;
 use crate::system::untyped::AnyScenario;
@@ -123,7 +123,7 @@ impl<'a> Runner<'a> {
 pub(crate) fn isolated<T>(work: impl FnOnce() -> Result<T, String>) -> Result<T, String> {
     let message = match catch_unwind(AssertUnwindSafe(|| try_user_code(work))) {
         Ok(Ok(result)) => return result,
-        Ok(Err(Panicked(message))) => message,
+        Ok(Err(Panic { message, .. })) => message,
         Err(payload) => message_of(&*payload).to_string(),
     };
     Err(format!("it panicked: {message}"))

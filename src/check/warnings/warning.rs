@@ -137,8 +137,7 @@ impl Warning {
     /// Returns the violation at the end of its trace, if it has a trace.
     pub fn violation(&self) -> Option<Violation> {
         let (scenario, file) = self.trace()?;
-        let reason = scenario.with_node_names(&file.reason);
-        Some(Violation { invariant: file.invariant.clone(), reason })
+        Some(file.failure(scenario).to_described(scenario))
     }
 
     /// Returns the diagram of its shrunk trace, if it has one whose values can be shown without a panic.

@@ -16,8 +16,15 @@ use super::mismatch::{NearMiss, describe_step};
 use super::torn_writes::TornStep;
 use super::views::{ValueView, Views, relevant_events};
 use crate::conformance::ProgressCallback;
-use crate::protocol::{Act, Chooser, Node, NodeId, Occurrence, Step};
+use crate::protocol::{Act, Chooser, Node, NodeId, Occurrence, Panic, Step};
+use crate::scenario::Reason;
 use crate::system::untyped::{AnyAct, AnyNode, AnyOutbox, AnyScenario, AnyStep, Value};
+
+/// Describes the panic of a handler with its site. Such a reason must not be saved.
+fn located_reason(node: NodeId, panic: Panic) -> String {
+    let at = panic.site.as_ref().map(|site| format!(" (at {site})")).unwrap_or_default();
+    format!("{}{at}", Reason::of_step_panic(node, panic))
+}
 
 /// What a step adds to the cost of its run.
 pub(super) mod cost {
@@ -142,7 +149,7 @@ impl<'a> LogChecker<'a> {
             let node =
                 Node::try_init(&scenario.protocol, me, scenario.initial_clock(me), &mut self.out);
             Ok(NodeCursor::new(
-                node.map_err(|panicked| panicked.located_reason(me))?,
+                node.map_err(|panicked| located_reason(me, panicked))?,
                 0,
                 NodePhase::Unstarted,
             ))
@@ -222,7 +229,7 @@ impl<'a> LogChecker<'a> {
             let step = Step { node: me, act: cause.act.clone(), choices: self.out.choices.taken() };
             if let Err(panicked) = result {
                 self.record_rejection(run, me, || {
-                    format!("{}; {}", describe_step(&step), panicked.located_reason(me))
+                    format!("{}; {}", describe_step(&step), located_reason(me, panicked))
                 });
                 continue;
             }

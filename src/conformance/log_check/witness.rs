@@ -16,7 +16,7 @@ use super::explanation::{Basis, Move};
 use crate::protocol::node::try_user_code;
 use crate::protocol::{Act, Chooser, Envelope, Links, Node, NodeId, Shared, Step, World};
 use crate::scenario::verdict::Omission;
-use crate::scenario::{BudgetUsage, Invariant, Scope, Violation};
+use crate::scenario::{BudgetUsage, Invariant, Reason, Scope, Violation};
 use crate::system::checks::{Checks, check_invariant};
 use crate::system::refinement::check_initial_state;
 use crate::system::replay::step_in_place;
@@ -221,7 +221,7 @@ impl<'a> Replayer<'a> {
             }
             self.out.choices.chooser = Chooser::Script(choices);
             let node = Node::try_init(&scenario.protocol, me, clock, &mut self.out);
-            let node = node.map_err(|panicked| panicked.reason(me))?;
+            let node = node.map_err(|panic| Reason::of_step_panic(me, panic).to_string())?;
             let watches = Arc::make_mut(&mut self.current.watches);
             Dispatcher::new(&scenario.protocol, &[], watches, &mut shown)
                 .observe_events(me, &node, &self.out);
@@ -356,8 +356,8 @@ impl<'a> Replayer<'a> {
             }
         }
         step_in_place(self.relaxed, &mut self.current, &step, &mut self.out)?;
-        if let Some((node, panicked)) = &self.current.panicked {
-            return Err(panicked.reason(*node));
+        if let Some(reason) = self.current.panic_reason() {
+            return Err(reason);
         }
         let changed = step.node;
         if self.is_recording() {

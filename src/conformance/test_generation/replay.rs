@@ -15,7 +15,7 @@ use crate::conformance::fields::{
 use crate::conformance::pairing::Pairing;
 use crate::protocol::node::try_user_code;
 use crate::protocol::raw::RawNode;
-use crate::protocol::{NodeId, Occurrence, Panicked, Protocol};
+use crate::protocol::{NodeId, Occurrence, Panic, Protocol};
 use crate::scenario::verdict::{Evidence, Omission};
 use crate::system::untyped::decode;
 use crate::util::lists::SharedSort;
@@ -163,7 +163,7 @@ impl Test {
         for (index, step) in self.steps.iter().enumerate() {
             // Hide the expected response, so that the system cannot copy it.
             let redacted = TestStep { expect: Response::default(), ..step.clone() };
-            let on_panic = |Panicked(reason)| Err(format!("the system panics: {reason}"));
+            let on_panic = |panic: Panic| Err(format!("the system panics: {}", panic.message));
             let response = try_user_code(|| system.step(&redacted)).unwrap_or_else(on_panic);
             let parts = response
                 .as_ref()

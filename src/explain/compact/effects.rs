@@ -9,7 +9,7 @@ use crate::explain::markers::{CHOOSING, ROLE, TIMERS};
 use crate::explain::notation::{Notation, name_of, split_outside};
 use crate::explain::rendered::{Ending, RenderedStep, Sent, StepKind};
 use crate::explain::step_words::list_receivers;
-use crate::scenario::reason_format::split_handler_panic;
+use crate::scenario::failure::text::describes_handler_panic;
 use crate::util::changes::{ARROW, WHOLE_STATE, split_change};
 use crate::util::shape::Shape;
 
@@ -214,7 +214,7 @@ impl<'a> Describer<'a> {
         }
         effects.extend(self.sends(step, shown, !effects.is_empty()));
         let panics = self.diagram.continuation_panics
-            || self.diagram.kind.is_none() && split_handler_panic(reason(self.diagram)).is_some();
+            || self.diagram.kind.is_none() && ends_in_handler_panic(&self.diagram.trace.ending);
         if is_violating && panics {
             effects.push(Effect { text: "panics".to_string(), rank: Rank::Essential });
         }
@@ -437,6 +437,12 @@ impl<'a> Describer<'a> {
     fn is_mentioned(&self, name: &str) -> bool {
         words(name).iter().any(|word| self.keywords.iter().any(|keyword| keyword.starts_with(word)))
     }
+}
+
+/// A rendered trace has only the text of its failure.
+fn ends_in_handler_panic(ending: &Ending) -> bool {
+    let Ending::Breaks { invariant, reason, .. } = ending else { return false };
+    describes_handler_panic(invariant, reason)
 }
 
 #[inline]

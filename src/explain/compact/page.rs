@@ -9,9 +9,8 @@ use crate::explain::notation::abbreviate;
 use crate::explain::rendered::{Ending, RenderedStep, RenderedTrace, StepKind};
 use crate::explain::text::{Style, TextRow};
 use crate::scenario::InvariantKind;
-use crate::scenario::reason_format::escape_controls;
 use crate::util::lists::SharedSort;
-use crate::util::words::pluralize;
+use crate::util::words::{escape_controls, pluralize};
 
 /// The numbers of rows up to which a trace is short, and from which it is long. The shorter a trace,
 /// the more lines a step may take for its effects.

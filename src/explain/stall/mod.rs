@@ -19,7 +19,7 @@ use crate::explain::stall::course::Course;
 use crate::explain::stall::landmarks::{Landmark, excerpts, landmarks, onset};
 use crate::explain::stall::unusual::unusual_steps;
 use crate::protocol::NodeId;
-use crate::scenario::Violation;
+use crate::scenario::Failure;
 use crate::simulate::{Plan, Rerun};
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyAct, AnyNode, AnyScenario, AnyStep, AnyWorld};
@@ -75,7 +75,7 @@ impl RenderedRun {
         let (outcome, journal) = run.record(scenario, goal);
         let parts = split_shown(&journal.steps, shown);
         let Rendering { mut trace, world, views } =
-            render_end(scenario, run, parts, outcome.violation, wording);
+            render_end(scenario, run, parts, outcome.failure, wording);
         let stalls = matches!(trace.ending, Ending::Stalls { .. }) && !trace.runs_programs();
         let course = stalls.then(|| Course::of(scenario, &run.plan, &journal));
 
@@ -131,15 +131,15 @@ fn render_end(
     scenario: &AnyScenario,
     run: &Rerun,
     (before, last): (&[AnyStep], &[AnyStep]),
-    violation: Option<Violation>,
+    violation: Option<Failure>,
     wording: Wording<'_>,
 ) -> Rendering {
     let Rendering { mut trace, world, views } = render_from(scenario, before, last, wording);
     trace.left_out = before.len();
-    let Some(Violation { invariant, reason }) = violation else {
+    let Some(failure) = violation else {
         return Rendering { trace, world, views };
     };
-    let reason = scenario.with_node_names(&reason);
+    let (reason, invariant) = (failure.describe(scenario), failure.invariant);
     let description = scenario.description_of(&invariant).unwrap_or_default().to_string();
     trace.ending = if scenario.progress_named(&invariant).is_some() {
         let nodes = scenario

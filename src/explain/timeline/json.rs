@@ -5,8 +5,8 @@ use serde_json::{Value, json};
 use super::text::seconds;
 use super::{Row, Timeline, builder, relevance};
 use crate::protocol::NodeId;
-use crate::scenario::reason_format::escape_controls;
 use crate::system::untyped::{AnyScenario, AnyStep};
+use crate::util::words::escape_controls;
 
 /// The number of rows in the page's summary, which fit on a laptop's screen.
 const SUMMARY_ROWS: usize = 24;

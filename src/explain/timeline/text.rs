@@ -4,9 +4,8 @@ use std::fmt;
 
 use super::{Row, RowKind, Timeline};
 use crate::protocol::{NodeId, Span};
-use crate::scenario::reason_format::escape_controls;
 use crate::util::lists::SharedSort;
-use crate::util::words::pluralize;
+use crate::util::words::{escape_controls, pluralize};
 
 /// The least distance between two nodes' lines.
 const MIN_PITCH: usize = 4;

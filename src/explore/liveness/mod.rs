@@ -17,7 +17,7 @@ use crate::explore::liveness::components::FairComponents;
 use crate::explore::liveness::shortest_lasso::{GraphLasso, LassoSearch};
 use crate::explore::liveness::state_graph::StateGraph;
 use crate::protocol::node::try_user_code;
-use crate::protocol::{Panicked, StateExpander, StoredStates};
+use crate::protocol::{Panic, StateExpander, StoredStates};
 use crate::scenario::ClaimKind;
 use crate::scenario::verdict::{Evidence, Omission};
 use crate::system::behaviour::LabelledTrace;
@@ -68,15 +68,15 @@ impl<'a> LivenessCheck<'a> {
         names: &[&str],
         prefix_steps: &[AnyStep],
         expander: &mut dyn StateExpander,
-    ) -> Result<LivenessCheck<'a>, Panicked> {
+    ) -> Result<LivenessCheck<'a>, Panic> {
         let labeller = try_user_code(|| Labeller::new(scenario, names, expander))?;
-        let prefix =
-            match prefix_steps {
-                [] => None,
-                _ => Some(LabelledTrace::of(scenario, prefix_steps, names)?.ok_or_else(|| {
-                    Panicked("the prefix is not a path of the system".to_string())
-                })?),
-            };
+        let prefix = match prefix_steps {
+            [] => None,
+            _ => Some(LabelledTrace::of(scenario, prefix_steps, names)?.ok_or_else(|| {
+                let message = "the prefix is not a path of the system".to_string();
+                Panic { message, goal: None, site: None }
+            })?),
+        };
         Ok(LivenessCheck { graph: StateGraph::new(&labeller), labeller, prefix })
     }
 
@@ -86,7 +86,7 @@ impl<'a> LivenessCheck<'a> {
         expander: &mut dyn StateExpander,
         stored: &StoredStates,
         successors: usize,
-    ) -> Result<(), Panicked> {
+    ) -> Result<(), Panic> {
         try_user_code(|| self.labeller.label(expander, stored, successors))
     }
 

@@ -11,7 +11,7 @@ use crate::explore::packed::tables::{IMPURE, Tables};
 use crate::explore::packed::templates::id;
 use crate::explore::packed::values::{Cost, HandlerResult, Observation, Values};
 use crate::explore::threads::Threads;
-use crate::protocol::{Chooser, Envelope, NodeId, Panicked, Shared};
+use crate::protocol::{Chooser, Envelope, NodeId, Panic, Shared};
 use crate::system::search_state::is_observable;
 use crate::system::untyped::{AnyAct, AnyNode, AnyOutbox, AnyStep, AnyWatch, Value};
 use crate::system::{Answer, Dispatcher, Observations};
@@ -41,7 +41,7 @@ struct CallOutput {
     /// The events, if monitors observe the step.
     events: Option<Vec<Value>>,
     observations: Observations,
-    panicked: Option<Panicked>,
+    panicked: Option<Panic>,
     /// How a second call differed, if it did.
     mismatch: Option<String>,
 }
@@ -213,7 +213,11 @@ impl Values<'_> {
         self.has_sampled |= observations.has_sampled;
         let me = step.node;
         let (local, _) = self.nodes[me.index()].locals.resolve(node);
-        if let Some(panicked) = panicked {
+        if let Some(mut panicked) = panicked {
+            // States differ by the site only if that may decide whether their panic is known.
+            if self.scenario.protocol.set_aside().is_empty() {
+                panicked.site = None;
+            }
             let flags = self.intern_cost(Cost::Panicked(me, panicked), None);
             return HandlerResult {
                 choices,

@@ -19,10 +19,10 @@ use crate::protocol::{ClientId, NodeId};
 use crate::recovery::interned::InternedParts;
 use crate::recovery::{Origin, OriginVisitor, Recovery};
 use crate::scenario::facts::{Facts, Reduction, StopReason};
-use crate::scenario::{Bound, ConstraintPredicate, InvariantKind, RefinementKind, Violation};
-use crate::system::replay::replay;
+use crate::scenario::{Bound, ConstraintPredicate, Failure, InvariantKind, RefinementKind};
+use crate::system::replay::replayed;
 use crate::system::untyped::{AnyScenario, AnyStep};
-use crate::system::{Replay, SearchState, Start, Unaccepted, UnchangedMonitors};
+use crate::system::{LastStep, SearchState, Start, Unaccepted, UnchangedMonitors};
 
 /// The fast search of one scenario.
 pub(super) struct Packed<'a> {
@@ -67,17 +67,17 @@ impl<'a> Packed<'a> {
         let mut all_reached = Vec::new();
         let mut known = BTreeSet::new();
         let goals = node_goals(scenario);
-        for Start { steps, state, observations: shown, in_constraint: within } in
+        for Start { steps, state, observations: shown, in_constraint: within, twins } in
             Start::of_search(scenario, prefix)
         {
-            // There is no state to pack.
-            if state.world.nodes.is_empty() {
+            // There is no state to pack, or it stands for several panics.
+            if state.world.nodes.is_empty() || !twins.is_empty() {
                 return Err("a node panics as it starts".to_string());
             }
             let start_step = [PackedStep::start(starts.len())];
             starts.push(steps);
             findings.record(0, &shown);
-            findings.record_initial(state.violations(scenario, None), &start_step);
+            findings.record_initial(state.failures(scenario, LastStep::start(&shown)), &start_step);
             if !within {
                 findings.cut.insert(Bound::Boundary);
                 continue;
@@ -302,8 +302,8 @@ impl<'a> Search<'a> for Packed<'a> {
             // The reason describes the stored state, whose nodes may have other names in the trace.
             for (violation, trace) in &mut findings.found {
                 let full_trace = [&self.prefix[..], trace].concat();
-                let replayed = replay(self.scenario, &full_trace, Some(&violation.invariant));
-                if let Replay::Breaks { violation: actual, .. } = replayed {
+                let replay = replayed(self.scenario, &full_trace, Some(&violation.invariant));
+                if let Some(actual) = replay.failure() {
                     *violation = actual;
                 }
             }
@@ -317,7 +317,7 @@ fn reached(
     scenario: &AnyScenario,
     state: &SearchState,
     goals: &[usize],
-) -> (Vec<usize>, Vec<Violation>) {
+) -> (Vec<usize>, Vec<Failure>) {
     let mut reached = Vec::new();
     let mut panics = Vec::new();
     for &goal in goals {
@@ -342,9 +342,10 @@ impl Values<'_> {
         ids: &[u32],
         node: usize,
         goals: &[usize],
-    ) -> Result<(Vec<Violation>, Vec<usize>), String> {
+    ) -> Result<(Vec<Failure>, Vec<usize>), String> {
         let state = self.unpack(ids, self.reads_messages);
-        let result = self.evaluate(&state, node, goals);
+        let last = LastStep::at(NodeId::at(node), self.panic_in(ids));
+        let result = self.evaluate(&state, last, goals);
         self.check_invariants_symmetric(state, ids, node, goals, &result)?;
         Ok(result)
     }
@@ -353,11 +354,11 @@ impl Values<'_> {
     pub(super) fn evaluate(
         &self,
         state: &SearchState,
-        node: usize,
+        last: LastStep<'_>,
         goals: &[usize],
-    ) -> (Vec<Violation>, Vec<usize>) {
+    ) -> (Vec<Failure>, Vec<usize>) {
         let (reached, panics) = reached(self.scenario, state, goals);
-        let mut violations = state.violations(self.scenario, Some(NodeId::at(node)));
+        let mut violations = state.failures(self.scenario, last);
         violations.extend(panics);
         (violations, reached)
     }
@@ -388,10 +389,10 @@ impl Values<'_> {
     }
 
     /// Returns the violation for a nondeterministic handler.
-    pub(super) fn impurity(&self, step: PackedStep) -> Violation {
+    pub(super) fn impurity(&self, step: PackedStep) -> Failure {
         let (local, step) = self.unfold(step).pop().expect("a move has a step");
         let mismatch = self.mismatch(local, step);
         let step = self.step(local, step);
-        Violation::nondeterminism(&AnyStep { choices: Vec::new(), ..step }, mismatch)
+        Failure::of_nondeterminism(&AnyStep { choices: Vec::new(), ..step }, mismatch)
     }
 }

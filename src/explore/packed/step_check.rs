@@ -16,7 +16,7 @@ use crate::explore::packed::sleep::SleepSet;
 use crate::explore::packed::tables::{Pairs, Tables};
 use crate::explore::packed::values::Values;
 use crate::explore::packed::visited::Visited;
-use crate::scenario::{RefinementKind, Violation};
+use crate::scenario::{Failure, RefinementKind};
 use crate::system::MappedStates;
 use crate::system::untyped::AnyScenario;
 
@@ -78,7 +78,7 @@ impl StepCheck {
     }
 
     /// Returns the violations of a step between abstract states, unless it was checked before.
-    fn violations(&mut self, scenario: &AnyScenario, from: usize, to: usize) -> Vec<Violation> {
+    fn violations(&mut self, scenario: &AnyScenario, from: usize, to: usize) -> Vec<Failure> {
         if from == to || !self.checked.insert((from, to)) {
             return Vec::new();
         }
@@ -90,8 +90,8 @@ impl StepCheck {
         }
         let mut violations = Vec::new();
         for (index, error) in results.violations {
-            let invariant = scenario.history_names().nth(index).expect("a monitor").to_string();
-            violations.push(Violation { invariant, reason: error.to_string() });
+            let invariant = scenario.history_names().nth(index).expect("a monitor");
+            violations.push(Failure::of(scenario, invariant, error));
         }
         violations
     }

@@ -20,7 +20,7 @@ use crate::explore::packed::symmetry::canonical::CanonicalState;
 use crate::explore::packed::tables::{IMPURE, UNKNOWN};
 use crate::explore::packed::values::Values;
 use crate::explore::packed::visited::Visited;
-use crate::scenario::Violation;
+use crate::scenario::Failure;
 
 /// A step as ids.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
@@ -78,7 +78,7 @@ impl Core<'_> {
     pub(super) fn record_violation<W: Word>(
         &mut self,
         visited: &Visited<W>,
-        violation: Violation,
+        violation: Failure,
         from: usize,
         key: W,
     ) {
@@ -96,12 +96,12 @@ impl Core<'_> {
     fn record_trace<W: Word>(
         &mut self,
         visited: &Visited<W>,
-        violation: Violation,
+        violation: Failure,
         from: usize,
         step: PackedStep,
     ) {
         if let Some(window) = &mut self.window {
-            let Violation { invariant, reason } = violation.clone();
+            let (invariant, reason) = (violation.invariant.clone(), violation.to_saved());
             let from = window.states.start + from;
             window.untraced.push(UntracedViolation { invariant, reason, from, step });
             return self.findings.found.push((violation, Vec::new()));
@@ -116,8 +116,8 @@ impl Core<'_> {
     }
 
     /// Records that a violation was found, but its trace cannot be rebuilt.
-    fn record_untraceable(&mut self, violation: Violation) {
-        let Violation { invariant, reason } = violation;
+    fn record_untraceable(&mut self, violation: Failure) {
+        let (invariant, reason) = (&violation.invariant, violation.text());
         self.trace_error.get_or_insert(format!(
             "`{invariant}` is violated ({reason}), but two states have the same fingerprint, and \
              the trace cannot be rebuilt; use wider fingerprints, or none"

@@ -17,7 +17,7 @@ use crate::explore::packed::tables::{
 };
 use crate::explore::packed::templates::{ActionKind, Template, Templates};
 use crate::explore::packed::trace::{NO_OUTCOME, PackedStep};
-use crate::protocol::{ClientId, NodeId, Panicked};
+use crate::protocol::{ClientId, NodeId, Panic};
 use crate::scenario::budget::Charge;
 use crate::scenario::{Bound, BudgetUsage, InputGuard, To};
 use crate::system::untyped::{AnyAct, AnyNode, AnyScenario, AnyStep, AnyWatch, AnyWorld, Value};
@@ -58,7 +58,7 @@ pub(super) struct Values<'a> {
 }
 
 /// Budget usage, and the panic that ended the run, if any.
-type BudgetOrPanic = (Arc<BudgetUsage>, Option<(NodeId, Panicked)>);
+type BudgetOrPanic = (Arc<BudgetUsage>, Option<(NodeId, Panic)>);
 
 /// The cached handler calls of one node.
 #[derive(Default)]
@@ -121,7 +121,7 @@ pub(super) enum Cost {
     Act(NodeId, AnyAct),
     /// The clock has reached its limit.
     ClockLimit,
-    Panicked(NodeId, Panicked),
+    Panicked(NodeId, Panic),
 }
 
 /// What monitors observe of a step.
@@ -223,7 +223,8 @@ impl<'a> Values<'a> {
                 mailbox,
             ));
         }
-        ids.push(self.intern_usage(tables, Arc::clone(usage), panicked.clone()));
+        let panic = panicked.as_ref().map(|(node, it)| (*node, Panic::from_panicked(it)));
+        ids.push(self.intern_usage(tables, Arc::clone(usage), panic));
         ids.push(self.intern_monitors(tables, self.monitors.look_up(Arc::clone(monitors))));
         ids
     }
@@ -240,8 +241,14 @@ impl<'a> Values<'a> {
             world: self.world(slots, with_messages),
             ledger: Arc::clone(usage),
             watches: Arc::clone(monitors),
-            panicked: panicked.clone(),
+            panicked: panicked.as_ref().map(|(node, panic)| (*node, panic.to_panicked())),
         }
+    }
+
+    /// Returns the panic that has ended the run in the state with these ids.
+    pub(super) fn panic_in(&self, ids: &[u32]) -> Option<&Panic> {
+        let (_, panicked) = &self.usages[ids[self.nodes.len()]];
+        panicked.as_ref().map(|(_, panic)| panic)
     }
 
     /// Unpacks the nodes in these slots, and their messages in flight if `with_messages` is set.
@@ -381,7 +388,7 @@ impl<'a> Values<'a> {
         &mut self,
         tables: &mut Tables,
         usage: Arc<BudgetUsage>,
-        panicked: Option<(NodeId, Panicked)>,
+        panicked: Option<(NodeId, Panic)>,
     ) -> u32 {
         let (id, new) = self.usages.add((usage, panicked));
         if new {

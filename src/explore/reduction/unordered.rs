@@ -13,7 +13,8 @@ use crate::explore::reduction::{self, ENDED_FIRST, not_reduced};
 use crate::explore::{Exploration, Limits, ObsoleteMessages, packed};
 use crate::observer::Observer;
 use crate::protocol::node::try_user_code;
-use crate::protocol::{Links, Panicked};
+use crate::protocol::{Links, Panic};
+use crate::scenario::Failure;
 use crate::scenario::facts::StopReason;
 use crate::system::replay::{replay, walk};
 use crate::system::starts::initial_step_count;
@@ -65,7 +66,7 @@ pub(super) fn explore(
 fn with_duplicates<T>(work: impl FnOnce() -> Result<T, String>) -> Result<T, String> {
     match Interrupt::default().run(|| try_user_code(work)) {
         Ok(Ok(result)) => result,
-        Ok(Err(Panicked(reason))) | Err(reason) => {
+        Ok(Err(Panic { message: reason, .. })) | Err(reason) => {
             Err(format!("the model fails if messages are duplicated: {reason}"))
         }
     }
@@ -120,7 +121,8 @@ fn confirm_violations(
     for found in &explored.found {
         let name = &found.invariant;
         if !matches!(replay(scenario, &found.trace, Some(name)), Replay::Breaks { .. }) {
-            let run = || DuplicatedRun { violation: found.violation(), trace: found.trace.clone() };
+            let violation = Failure::from_violation(scenario, &found.violation());
+            let run = || DuplicatedRun { violation, trace: found.trace.clone() };
             scenario.protocol.duplicated_run().get_or_init(run);
             return Err(format!("`{name}` is violated if messages are duplicated"));
         }

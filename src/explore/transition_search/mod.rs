@@ -29,12 +29,12 @@ use crate::explore::transition_worker::TransitionWorker;
 use crate::explore::{Limits, SearchStats};
 use crate::observer::{Observer, Progress};
 use crate::protocol::transitions::state_expander::purity_note;
-use crate::protocol::{NodeId, Panicked, Protocol, Shared, Steps, StoredStates};
+use crate::protocol::{NodeId, Panic, Protocol, Shared, Steps, StoredStates};
 use crate::recovery::{Origin, OriginVisitor};
-use crate::scenario::facts::StopReason;
-use crate::scenario::{Bound, RefinementKind, Scope, TimerBound, Violation};
+use crate::scenario::facts::{StopReason};
+use crate::scenario::{Bound, Failure, RefinementKind, Scope, TimerBound};
 use crate::system::untyped::{AnyProtocol, AnyScenario, AnyState, AnyStep};
-use crate::system::{LivenessViolation, SearchState};
+use crate::system::{LastStep, LivenessViolation, SearchState};
 use crate::util::shape::Shape;
 
 /// Returns whether this search can check the scenario: everything that matters is in the system's
@@ -409,7 +409,7 @@ impl TransitionSearch<'_> {
     }
 
     /// Records a violation in the state that is being checked, unless its invariant has one.
-    fn record_violation(&mut self, violation: Violation, parent: Parent) -> Result<(), String> {
+    fn record_violation(&mut self, violation: Failure, parent: Parent) -> Result<(), String> {
         if self.findings.is_new(&violation) {
             let mut trace = self.checked_trace(parent.state as usize)?;
             trace.push(self.step(parent, &self.worker.current.world.nodes[0].state)?);
@@ -527,10 +527,10 @@ impl TransitionSearch<'_> {
 
     /// Gives up the graph after a predicate panicked in a state. That violates the properties which
     /// depend on the predicate.
-    fn abandon_liveness(&mut self, index: usize, panicked: &Panicked) -> Result<(), String> {
+    fn abandon_liveness(&mut self, index: usize, panicked: &Panic) -> Result<(), String> {
         self.liveness = None;
         let trace = self.checked_trace(index)?;
-        let reason = format!("a check panicked: {}", panicked.0);
+        let reason = format!("a check panicked: {}", panicked.message);
         for name in self.properties.clone() {
             self.findings.liveness.answered.push(name);
             self.confirm(name, trace.clone(), &reason);
@@ -542,7 +542,8 @@ impl TransitionSearch<'_> {
     fn check_and_store(&mut self, parent: Parent, depth: u32) -> Result<(), String> {
         let successor = parent.successor as usize;
         self.worker.enter_successor(successor)?;
-        for violation in self.worker.current.violations(self.scenario, Some(NodeId(0))) {
+        for violation in self.worker.current.failures(self.scenario, LastStep::at(NodeId(0), None))
+        {
             self.record_violation(violation, parent)?;
         }
         if !self.scenario.includes(&self.worker.current.world) {
@@ -563,7 +564,7 @@ impl TransitionSearch<'_> {
         &mut self,
         parent: Parent,
         depth: u32,
-        panics: Vec<Violation>,
+        panics: Vec<Failure>,
     ) -> Result<(), String> {
         let number = self.states();
         self.findings.quiescent += 1;

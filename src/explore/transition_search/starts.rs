@@ -6,7 +6,8 @@ use std::sync::Arc;
 use crate::explore::findings::Parent;
 use crate::explore::transition_search::TransitionSearch;
 use crate::protocol::node::try_user_code;
-use crate::scenario::{Bound, Violation};
+use crate::scenario::{Bound, Failure};
+use crate::system::LastStep;
 use crate::system::refinement::check_initial_state;
 use crate::system::search_state::initial_monitors;
 use crate::system::starts::system_start;
@@ -34,7 +35,7 @@ impl TransitionSearch<'_> {
     fn visit_starts(&mut self, is_constrained: bool) -> Result<bool, String> {
         let states = if self.prefix.is_empty() {
             self.worker.current.watches = Arc::new(initial_monitors(self.scenario));
-            try_user_code(|| self.system.initial_states(0)).map_err(|panic| panic.0)?
+            try_user_code(|| self.system.initial_states(0)).map_err(|panic| panic.message)?
         } else {
             Box::new(once(self.worker.current.world.nodes[0].state.clone()))
         };
@@ -68,14 +69,14 @@ impl TransitionSearch<'_> {
         Ok(has_excluded)
     }
 
-    fn initial_violations(&self) -> Vec<Violation> {
+    fn initial_violations(&self) -> Vec<Failure> {
         if !self.scenario.maps_states() || !self.prefix.is_empty() {
-            return self.worker.current.violations(self.scenario, None);
+            return self.worker.current.failures(self.scenario, LastStep::UNKNOWN);
         }
         // A violated monitor stays violated, so each initial state needs its own.
         let mut state = self.worker.current.clone();
         let monitors = Arc::make_mut(&mut state.watches).as_mut_slice();
         check_initial_state(self.scenario, &state.world, monitors);
-        state.violations(self.scenario, None)
+        state.failures(self.scenario, LastStep::UNKNOWN)
     }
 }

@@ -25,6 +25,7 @@ use crate::scenario::{Faults, Violation};
 use crate::simulate::run::clients::ClientPosition;
 use crate::simulate::run::resumed::{Resumed, time_unit};
 use crate::simulate::run::watched::{RunEnd, WatchedRun};
+use crate::system::LastStep;
 use crate::system::untyped::{AnyStep, typed_steps};
 
 pub use self::controls::Action;
@@ -66,8 +67,8 @@ impl Play {
             return Err(format!("the path is valid only up to step {}", decoded.steps.len()));
         }
         let start = self.initial_state(&self.scenario);
-        if let Some((node, panicked)) = &start.panicked {
-            return Err(panicked.reason(*node));
+        if let Some(reason) = start.panic_reason() {
+            return Err(reason);
         }
 
         let (run, changes) = match &self.simulated {
@@ -224,7 +225,11 @@ impl LiveRun {
         if self.shown.position() >= Self::MAX_STEPS {
             return Some(format!("a run has at most {} steps: go back first", Self::MAX_STEPS));
         }
-        let violation = self.shown.state().violation(&self.play.scenario, None, None)?;
+        let violation = self
+            .shown
+            .state()
+            .failure(&self.play.scenario, LastStep::UNKNOWN, None)?
+            .to_violation();
         Some(format!("{} is violated here: go back first", violation.invariant))
     }
 

@@ -71,7 +71,7 @@ impl<T: Transitions> StateDrafts<T::State> for KeyedDrafts<'_, T> {
         let copy = self.inner.begin_from_last();
         // A replay computes no key, so this panic has no counterexample.
         if let Err(panicked) = try_user_code(|| (self.key.normalize)(copy)) {
-            scenario_error(&format!("the state key panicked on {copy:?}: {}", panicked.0));
+            scenario_error(&format!("the state key panicked on {copy:?}: {}", panicked.message));
         }
         StateDraft { hash: self.inner.end_draft().hash, ..draft }
     }

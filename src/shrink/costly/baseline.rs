@@ -8,8 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 
-use crate::protocol::{Choice, NodeId, Protocol};
-use crate::scenario::Violation;
+use crate::protocol::{Choice, NodeId, Panic, Protocol};
+use crate::scenario::Failure;
 use crate::shrink::costly::crashes::adds_power_failure;
 use crate::shrink::costly::{delays, restart_cost};
 use crate::shrink::kind::FailureKind;
@@ -17,7 +17,7 @@ use crate::shrink::lenient::{Judgement, judge};
 use crate::system::sent_messages::{SendOrigin, SentMessages};
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyAct, AnyOutbox, AnyScenario, AnyStep, Value};
-use crate::system::{SearchState, Start};
+use crate::system::{LastStep, SearchState, Start};
 
 /// About this many states of a trace are saved.
 const CHECKPOINTS: usize = 64;
@@ -94,7 +94,7 @@ impl Baseline {
         edit: Edit,
         ids: &[StepId],
         target: &FailureKind,
-    ) -> (u64, Option<(Baseline, Violation)>) {
+    ) -> (u64, Option<(Baseline, Failure)>) {
         let is_selected = |record: &Record| ids.binary_search(&record.id).is_ok();
         let schedule = match edit {
             Edit::Hasten => delays::hasten(scenario, self, is_selected),
@@ -139,9 +139,10 @@ impl Baseline {
             if step.act == AnyAct::Crash {
                 step.choices = replay.align_choices(&step, &record.choices);
             }
-            replay.take(record.id, step);
+            let panic = replay.take(record.id, step);
             replay.match_sends(record);
-            match judge(scenario, &replay.state, Some(record.step.node), target, None) {
+            let last = LastStep::at(record.step.node, panic.as_ref());
+            match judge(scenario, &replay.state, last, target, None) {
                 Judgement::Fails(found) => violation = Some(found),
                 Judgement::FailsOtherwise => break,
                 Judgement::Continues => {}
@@ -259,11 +260,11 @@ impl<'a> Replay<'a> {
         self.out.choices.recorded.iter().map(next).map(|old| old.map_or(0, |it| it.taken)).collect()
     }
 
-    fn take(&mut self, id: StepId, mut step: AnyStep) {
+    fn take(&mut self, id: StepId, mut step: AnyStep) -> Option<Panic> {
         let is_checkpoint = self.records.len().is_multiple_of(self.checkpoint_interval);
         let before = is_checkpoint.then(|| self.state.clone());
         let was_postponed = self.incidental_choices(step.node) > 0;
-        self.state.take(self.scenario, &step, &mut self.out);
+        let panic = self.state.take(self.scenario, &step, &mut self.out).panicked;
         step.choices = self.out.choices.taken();
         // If effects were postponed before, the choices may be those of an earlier step.
         let incidental = if was_postponed { 0 } else { self.incidental_choices(step.node) };
@@ -281,6 +282,7 @@ impl<'a> Replay<'a> {
             sends,
             before,
         }));
+        panic
     }
 
     fn incidental_choices(&self, node: NodeId) -> usize {

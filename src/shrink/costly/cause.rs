@@ -7,7 +7,7 @@
 use rand_chacha::ChaCha8Rng;
 
 use crate::protocol::{NodeId, Span};
-use crate::scenario::Violation;
+use crate::scenario::Failure;
 use crate::shrink::costly::delays;
 use crate::shrink::costly::workers::Attempt;
 use crate::shrink::kind::FailureKind;
@@ -143,7 +143,7 @@ fn keep(shrinker: &mut TraceShrinker<'_>, found: FailedRun) -> Candidate {
 pub(super) struct FailedRun {
     pub(super) origin: Origin,
     pub(super) trace: Vec<AnyStep>,
-    pub(super) violation: Violation,
+    pub(super) violation: Failure,
     end: Span,
 }
 
@@ -174,6 +174,7 @@ impl Simulator {
                 + super::restart_cost(&scenario, &trace[initial_step_count(&trace)..]);
             let violation = outcome
                 .violation
+                .map(|found| Failure::from_violation(&scenario, &found))
                 .filter(|found| trace.len() <= max_len && target.includes(&scenario, found));
             let end = outcome.lasted;
             (cost, violation.map(|violation| FailedRun { origin, trace, violation, end }))

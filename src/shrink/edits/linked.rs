@@ -8,14 +8,14 @@ use std::ops::Range;
 use rand_chacha::ChaCha8Rng;
 
 use crate::protocol::{InFlightRef, NodeId};
-use crate::scenario::Violation;
+use crate::scenario::Failure;
 use crate::shrink::edits::{MAX_LEN, count_drops, one_in, pick};
 use crate::shrink::kind::FailureKind;
 use crate::shrink::lenient::{Judgement, is_enabled, judge, message_of};
 use crate::shrink::requests::{Clients, Requests};
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep, Value};
-use crate::system::{SearchState, Start};
+use crate::system::{LastStep, SearchState, Start};
 use crate::util::random::below;
 
 /// In a trace of more than [`MAX_LEN`] steps, one in this many states is kept.
@@ -199,7 +199,7 @@ impl<'a> EditedReplay<'a> {
         kind: &FailureKind,
         max_len: usize,
         max_down: Option<usize>,
-    ) -> Option<(Vec<AnyStep>, Violation)> {
+    ) -> Option<(Vec<AnyStep>, Failure)> {
         let scenario = self.scenario;
         let mut out = scenario.outbox();
         let mut slots = self.slots[self.same..].iter().peekable();
@@ -221,7 +221,7 @@ impl<'a> EditedReplay<'a> {
             if self.clients.as_mut().is_some_and(|clients| !clients.take(&step)) {
                 continue;
             }
-            self.state.take(scenario, &step, &mut out);
+            let panic = self.state.take(scenario, &step, &mut out).panicked;
             step.choices = out.choices.taken();
             let node = step.node;
             self.taken.push(step);
@@ -229,7 +229,7 @@ impl<'a> EditedReplay<'a> {
             if let Some(index) = index {
                 self.sends[index] = sends;
             }
-            match judge(scenario, &self.state, Some(node), kind, max_down) {
+            match judge(scenario, &self.state, LastStep::at(node, panic.as_ref()), kind, max_down) {
                 Judgement::Fails(violation) => {
                     let steps = [&self.original.steps[..self.same], &self.taken].concat();
                     return Some((steps, violation));

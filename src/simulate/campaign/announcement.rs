@@ -3,20 +3,20 @@
 use std::time::Duration;
 
 use crate::observer::Observer;
-use crate::scenario::reason_format::{escape_controls, without_signature};
-use crate::scenario::{DETERMINISTIC, Violation};
+use crate::scenario::{DETERMINISTIC, Failure};
 use crate::simulate::campaign::corpus::Entry;
 use crate::simulate::campaign::recording::repeat_failure;
 use crate::simulate::campaign::runner::Runner;
 use crate::simulate::campaign::sampler::RunId;
-use crate::simulate::campaign::{Failure, Simulation};
+use crate::simulate::campaign::{FailedRun, Simulation};
 use crate::system::untyped::AnyScenario;
+use crate::util::words::escape_controls;
 
 /// How to show the steps of an announced failure.
 #[derive(Clone, Copy)]
 pub(crate) struct Preview {
     /// Returns its timeline, which is the work of a later layer.
-    pub(crate) render: fn(&AnyScenario, &Failure) -> String,
+    pub(crate) render: fn(&AnyScenario, &FailedRun) -> String,
     /// Without shrinking, the report soon has the same timeline. Only a stalled run needs one
     /// earlier, because it is first repeated with a longer timeout.
     pub(crate) shrinks: bool,
@@ -38,15 +38,15 @@ impl Announcement {
         &mut self,
         runner: &Runner<'_>,
         entry: &Entry,
-        violation: &Violation,
+        violation: &Failure,
         observer: &mut dyn Observer,
     ) {
-        let (scenario, Violation { invariant, reason }) = (runner.prepared.scenario, violation);
+        let (scenario, invariant) = (runner.prepared.scenario, &violation.invariant);
         if self.run.is_some() || !scenario.runs_programs() || invariant == DETERMINISTIC {
             return;
         }
         self.run = Some(entry.run);
-        let reason = scenario.with_node_names(without_signature(reason));
+        let reason = violation.describe(scenario);
         let reason = escape_controls(reason.lines().next().unwrap_or_default());
         let run = RunId::of(entry.run);
         observer.announce(&format!("{run} violates `{invariant}` (to be confirmed): {reason}"));

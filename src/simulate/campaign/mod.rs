@@ -39,13 +39,13 @@ use crate::scenario::audit::KnownViolation;
 use crate::scenario::facts::{Note, ProgramCounts, TailRuns};
 use crate::scenario::unreplayable::UnreplayableRun;
 use crate::scenario::verdict::{Evidence, Omission, Verdict};
-use crate::scenario::{InvariantKind, Scenario, Violation};
+use crate::scenario::{self, InvariantKind, Scenario, Violation};
 use crate::simulate::campaign::announcement::Announcement;
 pub(crate) use crate::simulate::campaign::announcement::Preview;
 use crate::simulate::campaign::corpus::{Entry, Guidance, Guided};
 use crate::simulate::campaign::fitted::Fitted;
 use crate::simulate::campaign::kinds::FailureKinds;
-use crate::simulate::campaign::recording::record_failure;
+use crate::simulate::campaign::recording::{record_failure, replay_scenario};
 use crate::simulate::campaign::runner::{KnownRun, Round, RunCost, Runner, sampled_plan};
 use crate::simulate::campaign::sampler::{PacedRuns, RunKey, Sampler};
 use crate::simulate::campaign::sequel::Sequel;
@@ -60,6 +60,7 @@ use crate::simulate::run::measures::Measures;
 use crate::simulate::run::outcome::{Outcome, Tally};
 use crate::simulate::run::recovery_check::{RecoveryCheck, UndecidedSample, unconverged};
 use crate::system::CheckedBy;
+use crate::system::replay::replayed;
 use crate::system::untested::{checked_monitors, missed_by_livelock, qualify};
 use crate::system::untyped::numbered_cluster::RecordLevel;
 use crate::system::untyped::{AnyProtocol, AnyScenario, AnyStep, ConvertSteps};
@@ -254,6 +255,24 @@ pub struct Failure<P: Protocol = AnyProtocol> {
     pub alike: u64,
 }
 
+/// The engine's name for a [`Failure`], since it has [its own](scenario::Failure).
+pub(crate) type FailedRun = Failure;
+
+impl FailedRun {
+    /// Returns its violation in the engine's own terms.
+    pub(crate) fn failure(&self, scenario: &AnyScenario) -> scenario::Failure {
+        let read = scenario::Failure::from_violation(scenario, &self.violation);
+        // The text lacks the site of a panic, and may only imitate one.
+        if read.is_panic() && self.replays && !scenario.runs_programs() {
+            let scenario = replay_scenario(scenario, &read);
+            return replayed(&scenario, &self.trace, Some(&read.invariant))
+                .failure()
+                .unwrap_or(read);
+        }
+        read
+    }
+}
+
 /// The settings of a campaign that only the engine's own callers have.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Extras<'a> {
@@ -300,12 +319,12 @@ pub(crate) fn simulate(
     let mut last = None;
     let mut undecided = None;
     let interrupt = observer.interrupt(grace_for(scenario));
-    for failure in &kinds.failures {
-        let entry = runner.entry_within(RunKey::decode(campaign.seed, failure.run), &interrupt);
-        failures.push(record_failure(&runner, &entry, &failure.violation(), &interrupt));
+    for kept in &kinds.kept {
+        let entry = runner.entry_within(RunKey::decode(campaign.seed, kept.run), &interrupt);
+        failures.push(record_failure(&runner, &entry, &kept.failure, &interrupt));
     }
     let on_round = &mut |round: Round, is_new_failure: bool| {
-        if let Some(violation) = round.outcome.violation.filter(|_| is_new_failure) {
+        if let Some(violation) = round.outcome.failure.filter(|_| is_new_failure) {
             failures.push(record_failure(&runner, &round.entry, &violation, &interrupt));
         }
         known.extend(round.known);
@@ -425,7 +444,7 @@ pub(in crate::simulate) fn run(scenario: &AnyScenario, plan: &Plan, seed: u64) -
         RecordLevel::Nothing,
         None,
     );
-    result.outcome.with_counts(&result.counts)
+    Outcome::from(result.outcome).with_counts(&result.counts)
 }
 
 /// Implements [`record`](crate::simulate::record).
@@ -442,7 +461,7 @@ pub(in crate::simulate) fn record(
         RecordLevel::All,
         None,
     );
-    (result.outcome.with_counts(&result.counts), journal.steps)
+    (Outcome::from(result.outcome).with_counts(&result.counts), journal.steps)
 }
 
 /// Returns the plan that run number `run` of a campaign with `seed` samples. A paced run is
@@ -471,7 +490,7 @@ impl CampaignTotals {
             results.one_unserved.get_or_insert(results.runs);
         }
         results.runs += 1;
-        results.failures += u64::from(outcome.violation.is_some());
+        results.failures += u64::from(outcome.failure.is_some());
         results.cut_short += u64::from(outcome.cut_short);
         results.recovery_undecided += u64::from(outcome.recovery_undecided);
         results.at_boundary += u64::from(outcome.at_boundary);

@@ -5,18 +5,16 @@ use std::borrow::Cow;
 use splitbrain_invariants::interrupt::Interrupt;
 
 use crate::protocol::Act;
-use crate::protocol::panic_site::{PanicSite, recording};
-use crate::scenario::failure::FailureFacts;
-use crate::scenario::reason_format::{split_signature, without_signature};
+use crate::protocol::panic_site::{RecordedPanic, recording};
 use crate::scenario::unreplayable::UnreplayableRun;
-use crate::scenario::{DETERMINISTIC, NO_PANIC, Violation};
-use crate::simulate::campaign::Failure;
+use crate::scenario::{DETERMINISTIC, Failure, NO_PANIC};
+use crate::simulate::campaign::FailedRun;
 use crate::simulate::campaign::corpus::Entry;
 use crate::simulate::campaign::runner::Runner;
 use crate::simulate::campaign::sampler::RunId;
-use crate::system::Replay;
+use crate::system::Replayed;
 use crate::system::replay::{
-    ReplayDivergence, find_two_views, replay, replay_all, without_monitors,
+    ReplayDivergence, find_two_views, replay_all, replayed, without_monitors,
 };
 use crate::system::untyped::numbered_cluster::RecordLevel;
 use crate::system::untyped::{AnyScenario, AnyStep};
@@ -31,9 +29,9 @@ const MIN_RETRY_COST: usize = 100;
 pub(super) fn record_failure(
     runner: &Runner<'_>,
     entry: &Entry,
-    failed: &Violation,
+    failed: &Failure,
     interrupt: &Interrupt,
-) -> Failure {
+) -> FailedRun {
     // The inner call catches only what the scenario abandons.
     let record = || Interrupt::default().run(|| record_and_confirm(runner, entry, failed));
     let violation = match interrupt.run(record) {
@@ -43,7 +41,7 @@ pub(super) fn record_failure(
         }
         Ok(Err(_)) | Err(_) => failed.clone(),
     };
-    unreplayed(entry, violation, Vec::new())
+    unreplayed(entry, &violation, Vec::new())
 }
 
 /// Repeats a failing run to record its steps, but does not replay them. Returns `None` unless it
@@ -51,154 +49,179 @@ pub(super) fn record_failure(
 pub(super) fn repeat_failure(
     runner: &Runner<'_>,
     entry: &Entry,
-    failed: &Violation,
-) -> Option<Failure> {
+    failed: &Failure,
+) -> Option<FailedRun> {
     let (violation, trace) = record(runner, entry, failed);
-    Some(unreplayed(entry, violation.filter(|it| it.invariant == failed.invariant)?, trace))
+    Some(unreplayed(entry, &violation.filter(|it| it.invariant == failed.invariant)?, trace))
 }
 
-fn unreplayed(entry: &Entry, violation: Violation, trace: Vec<AnyStep>) -> Failure {
-    let Entry { seed, run, plan } = entry.clone();
-    Failure { seed, run, plan, violation, trace, replays: false, stalls: false, alike: 1 }
+fn unreplayed(entry: &Entry, failure: &Failure, trace: Vec<AnyStep>) -> FailedRun {
+    let (Entry { seed, run, plan }, violation) = (entry.clone(), failure.to_violation());
+    FailedRun { seed, run, plan, violation, trace, replays: false, stalls: false, alike: 1 }
 }
 
 /// Returns the violation and the steps of a failing run. A known violation does not hide `failed`.
-fn record(
-    runner: &Runner<'_>,
-    entry: &Entry,
-    failed: &Violation,
-) -> (Option<Violation>, Vec<AnyStep>) {
+fn record(runner: &Runner<'_>, entry: &Entry, failed: &Failure) -> (Option<Failure>, Vec<AnyStep>) {
     let run = |only| runner.prepared.run_recorded(&entry.plan, entry.key(), only, RecordLevel::All);
     let (mut outcome, mut journal) = run(runner.campaign.only.as_deref());
-    if outcome.violation.as_ref().is_some_and(|found| runner.find_known(found).is_some()) {
+    if outcome.failure.as_ref().is_some_and(|found| runner.find_known(found).is_some()) {
         (outcome, journal) = run(Some(&failed.invariant));
     }
-    (outcome.violation, journal.steps)
+    (outcome.failure, journal.steps)
 }
 
 /// Describes a failure of real programs that could not be repeated.
-fn unrepeatable(run: u64, Violation { invariant, reason }: &Violation, why: &str) -> Violation {
-    let (run, reason) = (RunId::of(run), without_signature(reason));
-    let reason = format!("{run} failed `{invariant}` ({reason}), but does not repeat: {why}");
-    Violation { invariant: DETERMINISTIC.to_string(), reason }
+fn unrepeatable(run: u64, failed: &Failure, why: &str) -> Failure {
+    let (run, invariant, reason) = (RunId::of(run), &failed.invariant, failed.text());
+    nondeterministic(format!("{run} failed `{invariant}` ({reason}), but does not repeat: {why}"))
+}
+
+fn nondeterministic(reason: String) -> Failure {
+    Failure::stated(DETERMINISTIC, reason)
+}
+
+/// What the replay of a recorded run has shown.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Confirmation {
+    /// It has the failure.
+    Replays,
+    /// It takes all steps of a run that misses its progress goal.
+    Stalls,
+    Unconfirmed,
 }
 
 /// Repeats a failing run to record it, and confirms the trace by a strict replay.
-fn record_and_confirm(runner: &Runner<'_>, entry: &Entry, failed: &Violation) -> Failure {
+fn record_and_confirm(runner: &Runner<'_>, entry: &Entry, failed: &Failure) -> FailedRun {
     let scenario = runner.prepared.scenario;
     let is_same =
-        |it: &&Failure| (it.seed, it.run, &it.plan) == (entry.seed, entry.run, &entry.plan);
+        |it: &&FailedRun| (it.seed, it.run, &it.plan) == (entry.seed, entry.run, &entry.plan);
     let ((recorded, mut trace), panics) =
         recording(|| match runner.announced.get().filter(is_same) {
-            Some(announced) => (Some(announced.violation.clone()), announced.trace.clone()),
+            Some(announced) => (Some(announced.failure(scenario)), announced.trace.clone()),
             None => record(runner, entry, failed),
         });
-    let first_violation = recorded.clone();
+
     let name = format!("{} of seed {}", entry.key().id, entry.seed);
-    let nondeterministic =
-        |reason: String| Violation { invariant: DETERMINISTIC.to_string(), reason };
-    let mut replays = false;
-    let mut stalls = false;
-    let mut violation = match recorded {
-        _ if failed.invariant == DETERMINISTIC => failed.clone(),
-        None => nondeterministic(format!(
-            "{name} broke `{}` ({}), and not when it was made again",
-            failed.invariant, failed.reason
-        )),
-        Some(violation) if scenario.progress_named(&violation.invariant).is_some() => {
-            // No step violates anything and the trace may be long, so replay it without invariants.
-            match replay_all(&without_monitors(scenario), &trace) {
-                Ok(state) if state.panicked.is_none() => {
-                    stalls = true;
-                    violation
-                }
-                Ok(_) => nondeterministic(format!(
-                    "{name} makes no progress, and a handler panics when it is \
-                     replayed"
-                )),
-                Err(why) => nondeterministic(format!(
-                    "{name} makes no progress, and a step of it cannot happen when \
-                     it is replayed: {why}"
-                )),
-            }
-        }
-        Some(Violation { invariant, reason }) => {
-            let summary = format!("{name} broke `{invariant}` ({reason})");
-            let violation = Violation { invariant, reason };
-            match replay(&replay_scenario(scenario, &violation), &trace, Some(&violation.invariant))
-            {
-                // A replay also checks the ticks that a run has skipped, so it may end earlier.
-                Replay::Breaks { steps, violation } => {
-                    trace.truncate(steps);
-                    replays = true;
-                    violation
-                }
-                Replay::RanToEnd => nondeterministic(format!("{summary}, and its replay does not")),
-                Replay::WentAnotherWay(divergence) => nondeterministic(format!(
-                    "{summary}, and when it is replayed, step {} ({}) cannot happen: {}",
-                    divergence.at + 1,
-                    divergence.step,
-                    divergence.why
-                )),
-            }
+    let (mut failure, mut confirmation) = match &recorded {
+        _ if failed.invariant == DETERMINISTIC => (failed.clone(), Confirmation::Unconfirmed),
+        Some(found) => confirm(scenario, found, &mut trace).unwrap_or_else(|difference| {
+            (nondeterministic(format!("{name} {difference}")), Confirmation::Unconfirmed)
+        }),
+        None => {
+            let (invariant, reason) = (&failed.invariant, failed.text());
+            let reason =
+                format!("{name} broke `{invariant}` ({reason}), and not when it was made again");
+            (nondeterministic(reason), Confirmation::Unconfirmed)
         }
     };
-    if violation.invariant == DETERMINISTIC
+
+    if failure.invariant == DETERMINISTIC
         && runner.campaign.only.as_deref() != Some(DETERMINISTIC)
         && let Some((divergence, steps)) = find_two_views(scenario, &trace)
         && runner.find_known(&divergence).is_none()
     {
         trace.truncate(steps);
-        (violation, replays) = (divergence, true);
+        (failure, confirmation) = (divergence, Confirmation::Replays);
     }
+
     if scenario.runs_programs() {
         // A signed reason quotes the program's output, which must repeat too.
-        let is_same = match split_signature(&failed.reason) {
-            Some(_) => violation == *failed,
-            None => violation.invariant != DETERMINISTIC || failed.invariant == DETERMINISTIC,
+        let is_same = if failed.is_signed() {
+            failure.to_violation() == failed.to_violation()
+        } else {
+            failure.invariant != DETERMINISTIC || failed.invariant == DETERMINISTIC
         };
         if !is_same {
             let why = "a program may use `rdrand` or `rdseed`, as C++'s `std::random_device` does";
-            violation = unrepeatable(entry.run, failed, why);
+            failure = unrepeatable(entry.run, failed, why);
         }
-    } else if violation.invariant == DETERMINISTIC {
+    } else if failure.invariant == DETERMINISTIC {
         if failed.invariant != DETERMINISTIC && runner.unreplayable.get().is_none() {
-            let first = first_violation.map(|found| ((found, trace.clone()), panics));
-            if let Some(((found, steps), panics)) =
-                first.or_else(|| fail_again(runner, entry, failed))
-            {
-                let site = panics.iter().rfind(|site| found.reason.contains(&site.message));
-                let panic_site = site.map(PanicSite::to_string);
-                let run = UnreplayableRun::new(scenario, found, &steps);
-                runner.unreplayable.get_or_init(|| UnreplayableRun { panic_site, ..run });
-            }
+            let first = recorded.map(|found| ((found, trace.clone()), panics));
+            keep_unreplayable(runner, first.or_else(|| fail_again(runner, entry, failed)));
         }
-
-        // This replay calls each handler twice, and so finds the first nondeterministic one.
-        match replay(&without_monitors(scenario), &trace, Some(DETERMINISTIC)) {
-            Replay::Breaks { steps, violation: found } if found.invariant == DETERMINISTIC => {
-                trace.truncate(steps);
-                replays = true;
-                violation.reason = format!("{}; {}", violation.reason, found.reason);
-            }
-            replayed => {
-                if let Replay::WentAnotherWay(divergence) = replayed
-                    && let Some(difference) = changed_message(&divergence)
-                {
-                    violation.reason += &format!("; a message differs ({difference})");
-                }
-                violation.reason += ": a handler depends on something besides its arguments";
-            }
-        }
+        (failure, confirmation) = find_handler(scenario, &failure, &mut trace);
     }
-    Failure { replays, stalls, ..unreplayed(entry, violation, trace) }
+
+    FailedRun {
+        replays: confirmation == Confirmation::Replays,
+        stalls: confirmation == Confirmation::Stalls,
+        ..unreplayed(entry, &failure, trace)
+    }
 }
 
-/// A violation and its steps, with the panics of the run.
-type Recorded = ((Violation, Vec<AnyStep>), Vec<PanicSite>);
+/// Replays the trace of a run that has `found` a failure, and ends it there. The error says how the
+/// replay differs from the run.
+fn confirm(
+    scenario: &AnyScenario,
+    found: &Failure,
+    trace: &mut Vec<AnyStep>,
+) -> Result<(Failure, Confirmation), String> {
+    // No step of a stall violates anything and the trace may be long, so replay it without invariants.
+    if scenario.progress_named(&found.invariant).is_some() {
+        return match replay_all(&without_monitors(scenario), trace) {
+            Ok(state) if state.panicked.is_none() => Ok((found.clone(), Confirmation::Stalls)),
+            Ok(_) => Err("makes no progress, and a handler panics when it is replayed".to_string()),
+            Err(why) => Err(format!(
+                "makes no progress, and a step of it cannot happen when it is replayed: {why}"
+            )),
+        };
+    }
+
+    let summary = format!("broke `{}` ({})", found.invariant, found.text());
+    match replayed(&replay_scenario(scenario, found), trace, Some(&found.invariant)) {
+        // A replay also checks the ticks that a run has skipped, so it may end earlier.
+        Replayed::Fails { steps, failure } => {
+            trace.truncate(steps);
+            Ok((failure, Confirmation::Replays))
+        }
+        Replayed::RanToEnd => Err(format!("{summary}, and its replay does not")),
+        Replayed::Diverges(divergence) => Err(format!(
+            "{summary}, and when it is replayed, step {} ({}) cannot happen: {}",
+            divergence.at + 1,
+            divergence.step,
+            divergence.why
+        )),
+    }
+}
+
+/// Ends a trace at its first nondeterministic handler, and adds that to how it was `noticed`.
+fn find_handler(
+    scenario: &AnyScenario,
+    noticed: &Failure,
+    trace: &mut Vec<AnyStep>,
+) -> (Failure, Confirmation) {
+    // This replay calls each handler twice.
+    let difference = match replayed(&without_monitors(scenario), trace, Some(DETERMINISTIC)) {
+        Replayed::Fails { steps, failure } if failure.invariant == DETERMINISTIC => {
+            trace.truncate(steps);
+            return (failure.noticed_by(noticed), Confirmation::Replays);
+        }
+        Replayed::Diverges(divergence) => changed_message(&divergence),
+        Replayed::Fails { .. } | Replayed::RanToEnd => None,
+    };
+
+    let message = difference.map(|it| format!("; a message differs ({it})")).unwrap_or_default();
+    let reason = format!(
+        "{}{message}: a handler depends on something besides its arguments",
+        noticed.text()
+    );
+    (nondeterministic(reason), Confirmation::Unconfirmed)
+}
+
+/// A failure and its steps, with the panics of the run.
+type Recorded = ((Failure, Vec<AnyStep>), Vec<RecordedPanic>);
+
+fn keep_unreplayable(runner: &Runner<'_>, recorded: Option<Recorded>) {
+    let Some(((found, steps), panics)) = recorded else { return };
+    let panic = panics.iter().rfind(|panic| Some(&panic.site) == found.site());
+    let run = UnreplayableRun::new(runner.prepared.scenario, &found, &steps);
+    let panic_site = panic.map(RecordedPanic::to_string);
+    runner.unreplayable.get_or_init(|| UnreplayableRun { panic_site, ..run });
+}
 
 /// Repeats a run of nondeterministic handlers until it fails, or the budget is spent.
-fn fail_again(runner: &Runner<'_>, entry: &Entry, failed: &Violation) -> Option<Recorded> {
+fn fail_again(runner: &Runner<'_>, entry: &Entry, failed: &Failure) -> Option<Recorded> {
     let attempts = || {
         let mut steps = 0;
         while steps < RETRY_STEPS {
@@ -234,8 +257,11 @@ fn changed_message(ReplayDivergence { step, enabled, .. }: &ReplayDivergence) ->
 
 /// Returns the scenario in which to replay a violation. Unlike a run, a replay evaluates goals that
 /// were already reached. They are removed so that they cannot cause an unrelated panic.
-fn replay_scenario<'a>(scenario: &'a AnyScenario, violation: &Violation) -> Cow<'a, AnyScenario> {
-    let mut scenario = FailureFacts::of(scenario, violation).with_cuts(scenario);
+pub(super) fn replay_scenario<'a>(
+    scenario: &'a AnyScenario,
+    violation: &Failure,
+) -> Cow<'a, AnyScenario> {
+    let mut scenario = violation.with_cuts(scenario);
     if violation.invariant != NO_PANIC {
         scenario.to_mut().goals.clear();
     }

@@ -3,15 +3,15 @@
 use serde::{Deserialize, Serialize};
 
 use crate::protocol::Span;
-use crate::scenario::Violation;
+use crate::scenario::Failure;
 use crate::simulate::plan::strategy::shortest_fault_phase;
 use crate::simulate::plan::traits::RunTraits;
 use crate::simulate::run::PreparedScenario;
 use crate::simulate::run::deadline::{Stall, TIMEOUT_FACTOR};
-use crate::simulate::run::outcome::Outcome;
+use crate::simulate::run::outcome::RunOutcome;
 use crate::simulate::run::stalls::RunRules;
 use crate::simulate::{Latency, Plan, RunKey};
-use crate::system::Replay;
+use crate::system::Replayed;
 use crate::system::replay::ReplayDivergence;
 use crate::system::untyped::AnyScenario;
 use crate::system::untyped::numbered_cluster::{Journal, RecordLevel};
@@ -52,8 +52,8 @@ pub enum StallKind {
 
 impl StallKind {
     /// Classifies a run that has had more time.
-    fn of(outcome: Outcome, goal: &str) -> StallKind {
-        match outcome.violation {
+    fn of(outcome: RunOutcome, goal: &str) -> StallKind {
+        match outcome.failure {
             Some(found) if found.invariant == goal => StallKind::Stuck,
             None if !outcome.cut_short && !outcome.at_boundary => StallKind::Slow,
             Some(_) | None => StallKind::Unknown,
@@ -83,10 +83,10 @@ impl Rerun {
         plan: &Plan,
         key: RunKey,
         goal: &str,
-    ) -> Option<(Rerun, Violation)> {
+    ) -> Option<(Rerun, Failure)> {
         let (result, journal) =
             PreparedScenario::new(scenario).record(plan, key, Some(goal), RecordLevel::Last);
-        let violation = result.outcome.violation.filter(|found| found.invariant == goal)?;
+        let violation = result.outcome.failure.filter(|found| found.invariant == goal)?;
         let is_stuck = result.stall.is_some_and(Stall::is_stuck);
         let later = if is_stuck { StallKind::Stuck } else { StallKind::Unknown };
         let (seed, run) = key.streams();
@@ -130,14 +130,14 @@ impl Rerun {
 
     /// Repeats the run, and reports whether it misses `goal`, reaches it, or ends for another
     /// reason.
-    pub(crate) fn replay(&self, scenario: &AnyScenario, goal: &str) -> Replay {
+    pub(crate) fn replay(&self, scenario: &AnyScenario, goal: &str) -> Replayed {
         let (outcome, journal) = self.count(scenario, goal);
         let steps = journal.count as usize;
-        let why = match outcome.violation {
-            Some(violation) if violation.invariant == goal => {
-                return Replay::Breaks { steps, violation };
+        let why = match outcome.failure {
+            Some(failure) if failure.invariant == goal => {
+                return Replayed::Fails { steps, failure };
             }
-            Some(other) => other.reason,
+            Some(other) => other.text(),
             None if outcome.cut_short => {
                 format!("the run is truncated after {}", pluralize(scenario.storm.steps, "step"))
             }
@@ -149,15 +149,15 @@ impl Rerun {
                  down, which the scenario does not allow: remove the file, or allow drops"
                     .to_string()
             }
-            None => return Replay::RanToEnd,
+            None => return Replayed::RanToEnd,
         };
         match journal.steps.into_iter().next_back() {
             Some(step) => {
                 let at = steps.saturating_sub(1);
                 let enabled = Vec::new();
-                Replay::WentAnotherWay(Box::new(ReplayDivergence { at, step, why, enabled }))
+                Replayed::Diverges(Box::new(ReplayDivergence { at, step, why, enabled }))
             }
-            None => Replay::RanToEnd,
+            None => Replayed::RanToEnd,
         }
     }
 
@@ -212,7 +212,7 @@ impl Rerun {
             return false;
         }
         let outcome = PreparedScenario::new(scenario).run(&self.plan, self.key(), Some(goal));
-        outcome.violation.is_none() && !outcome.cut_short && !outcome.at_boundary
+        outcome.failure.is_none() && !outcome.cut_short && !outcome.at_boundary
     }
 
     /// Tries the plan with other random streams, and returns the first run that misses `goal`.
@@ -220,24 +220,29 @@ impl Rerun {
         &self,
         scenario: &AnyScenario,
         goal: &str,
-    ) -> Option<(Rerun, Violation)> {
+    ) -> Option<(Rerun, Failure)> {
         self.similar_runs(Rerun::REPETITIONS)
             .find_map(|run| Rerun::failing(scenario, &self.plan, run, goal))
     }
 
     /// Repeats the run, recording only the number of steps and the last one.
-    pub(crate) fn count(&self, scenario: &AnyScenario, goal: &str) -> (Outcome, Journal) {
+    pub(crate) fn count(&self, scenario: &AnyScenario, goal: &str) -> (RunOutcome, Journal) {
         self.repeat(scenario, goal, RecordLevel::Last)
     }
 
     /// Repeats the run and records every step.
-    pub(crate) fn record(&self, scenario: &AnyScenario, goal: &str) -> (Outcome, Journal) {
+    pub(crate) fn record(&self, scenario: &AnyScenario, goal: &str) -> (RunOutcome, Journal) {
         self.repeat(scenario, goal, RecordLevel::All)
     }
 
     /// Repeats the run. An earlier release may have saved it, so it keeps the rules of that time if
     /// only those give the saved stall.
-    fn repeat(&self, scenario: &AnyScenario, goal: &str, level: RecordLevel) -> (Outcome, Journal) {
+    fn repeat(
+        &self,
+        scenario: &AnyScenario,
+        goal: &str,
+        level: RecordLevel,
+    ) -> (RunOutcome, Journal) {
         let run = |rules| {
             let prepared = PreparedScenario::with_rules(scenario, rules);
             prepared.run_recorded(&self.plan, self.key(), Some(goal), level)
@@ -257,8 +262,8 @@ impl Rerun {
         if self.is_as_saved(&former, goal) && !is_repaired() { former } else { current }
     }
 
-    fn is_as_saved(&self, (outcome, journal): &(Outcome, Journal), goal: &str) -> bool {
+    fn is_as_saved(&self, (outcome, journal): &(RunOutcome, Journal), goal: &str) -> bool {
         journal.count == self.steps
-            && outcome.violation.as_ref().is_some_and(|violation| violation.invariant == goal)
+            && outcome.failure.as_ref().is_some_and(|violation| violation.invariant == goal)
     }
 }

@@ -5,17 +5,16 @@ use std::sync::{Arc, OnceLock};
 use splitbrain_invariants::interrupt::{Interrupt, abandon};
 
 use crate::protocol::Span;
-use crate::scenario::Violation;
+use crate::scenario::Failure;
 use crate::scenario::audit::KnownViolation;
 use crate::scenario::facts::TailRuns;
 use crate::scenario::unreplayable::UnreplayableRun;
-use crate::simulate::campaign::Campaign;
-use crate::simulate::campaign::Failure;
 use crate::simulate::campaign::abandoned::AbandonedRound;
 use crate::simulate::campaign::corpus::Entry;
 use crate::simulate::campaign::determinism::run_twice;
 use crate::simulate::campaign::sampler::{PACED_PER_TIMED, PacedRuns, RunId, RunKey, Sampler};
 use crate::simulate::campaign::totals::chain_digest;
+use crate::simulate::campaign::{Campaign, FailedRun};
 use crate::simulate::counts::{Counter, Counts};
 use crate::simulate::plan::Plan;
 use crate::simulate::plan::fitted::FittedStrategies;
@@ -25,7 +24,7 @@ use crate::simulate::plan::time_scale::Fit;
 use crate::simulate::revision::Revision;
 use crate::simulate::run::PreparedScenario;
 use crate::simulate::run::allowance::Allowance;
-use crate::simulate::run::outcome::{Outcome, RunResult};
+use crate::simulate::run::outcome::{RunOutcome, RunResult};
 use crate::simulate::run::recovery_check::{UndecidedSample, checks_liveness};
 use crate::system::Unaccepted;
 use crate::system::untyped::AnyScenario;
@@ -36,7 +35,7 @@ use crate::system::untyped::numbered_cluster::{Listener, RecordLevel};
 pub(crate) struct KnownRun {
     pub(crate) id: RunId,
     pub(crate) name: &'static str,
-    pub(crate) violation: Violation,
+    pub(crate) violation: Failure,
 }
 
 /// What one sampled run has cost and found, by its rows in the table of runs.
@@ -48,12 +47,12 @@ pub(super) struct RunCost {
 }
 
 impl RunCost {
-    fn of(run: SampledRun<'_>, outcome: &Outcome) -> RunCost {
+    fn of(run: SampledRun<'_>, outcome: &RunOutcome) -> RunCost {
         RunCost {
             kind: run.kind.name,
             scale: run.scale.name(),
             steps: outcome.tally.steps,
-            failed: outcome.violation.is_some(),
+            failed: outcome.failure.is_some(),
         }
     }
 
@@ -88,7 +87,7 @@ pub(super) struct Runner<'a> {
     /// Measured by the first run, so that a time limit can interrupt it.
     pub(super) fitted: OnceLock<Arc<FittedStrategies>>,
     /// The failure that was recorded for its announcement, and need not be recorded again.
-    pub(super) announced: OnceLock<Failure>,
+    pub(super) announced: OnceLock<FailedRun>,
 }
 
 /// A requested run and the paced and tail runs that follow it, up to the first failure.
@@ -96,7 +95,7 @@ pub(super) struct Round {
     /// Its first run that left recovery undecided.
     pub(super) undecided: Option<Entry>,
     /// The combined outcome.
-    pub(super) outcome: Outcome,
+    pub(super) outcome: RunOutcome,
     pub(super) counts: Counts,
     pub(super) unaccepted: Unaccepted,
     /// The fingerprint of the requested run alone.
@@ -214,7 +213,7 @@ impl<'a> Runner<'a> {
         let key = run.key;
         let (plan, result) = run.sample(self.campaign.only.as_deref());
         let Some(result) = result else { return self.repeat(key, plan) };
-        if !self.campaign.twice || run.is_paced() && result.outcome.violation.is_some() {
+        if !self.campaign.twice || run.is_paced() && result.outcome.failure.is_some() {
             return self.conclude(key, plan, result);
         }
 
@@ -305,15 +304,14 @@ impl<'a> Runner<'a> {
         }
 
         if self.adds_paced
-            && round.outcome.violation.is_none()
+            && round.outcome.failure.is_none()
             && let Err(why) = Interrupt::default().run(|| self.add_paced(&mut round, run))
         {
             AbandonedRound::add_earlier(&round);
             abandon(why);
         }
         // Latency matters only to a protocol that sends messages.
-        if self.adds_tail && round.outcome.violation.is_none() && round.outcome.tally.delivered > 0
-        {
+        if self.adds_tail && round.outcome.failure.is_none() && round.outcome.tally.delivered > 0 {
             self.add_tail(&mut round, key);
         }
         round
@@ -337,31 +335,35 @@ impl<'a> Runner<'a> {
         }
     }
 
-    pub(super) fn find_known(&self, found: &Violation) -> Option<&KnownViolation> {
+    /// Executes the campaign's run with this number, without the runs that follow it.
+    pub(super) fn outcome_of(&self, run: u64) -> RunOutcome {
+        self.execute(self.look_up(RunKey::decode(self.campaign.seed, run))).1.outcome
+    }
+
+    pub(super) fn find_known(&self, found: &Failure) -> Option<&KnownViolation> {
         KnownViolation::find(self.known.iter().copied(), self.prepared.scenario, found)
     }
 
     fn take_known(&self, entry: &Entry, result: &mut RunResult) -> Option<KnownRun> {
         let RunResult { outcome, counts, .. } = result;
-        let name = self.find_known(outcome.violation.as_ref()?)?.name();
-        let violation = outcome.violation.take()?;
+        let name = self.find_known(outcome.failure.as_ref()?)?.name();
+        let violation = outcome.failure.take()?;
         counts.add(Counter::Known(name), 1);
-        outcome.violation = self.hidden_by(&violation, entry, outcome.tally.steps);
+        outcome.failure = self.hidden_by(&violation, entry, outcome.tally.steps);
         // As for any failed run, a check of convergence is not missing.
         outcome.asked_to_settle = 1;
         Some(KnownRun { id: entry.key().id, name, violation })
     }
 
     /// Returns a new violation in the same step as a known one, since a run reports only the first.
-    fn hidden_by(&self, known: &Violation, entry: &Entry, steps: u64) -> Option<Violation> {
+    fn hidden_by(&self, known: &Failure, entry: &Entry, steps: u64) -> Option<Failure> {
         let mut scenario = self.prepared.scenario.clone();
         scenario.storm.steps = steps;
         let mut found = known.clone();
         while self.find_known(&found).is_some() {
             scenario.find_invariant(&found.invariant).filter(|_| self.campaign.only.is_none())?;
             scenario.invariants.retain(|other| other.name != found.invariant);
-            found =
-                PreparedScenario::new(&scenario).run(&entry.plan, entry.key(), None).violation?;
+            found = PreparedScenario::new(&scenario).run(&entry.plan, entry.key(), None).failure?;
         }
         Some(found)
     }
@@ -387,7 +389,7 @@ impl<'a> Runner<'a> {
             round.outcome.tally.add(&outcome.tally);
             round.outcome.digest = chain_digest(round.outcome.digest, outcome.digest);
             self.add_findings(round, entry, result);
-            if round.outcome.violation.is_some() {
+            if round.outcome.failure.is_some() {
                 return;
             }
             // Stop if an average run would take the total further from the budget.
@@ -400,7 +402,7 @@ impl<'a> Runner<'a> {
     /// Adds tail runs until they have used their budget of steps.
     fn add_tail(&self, round: &mut Round, timed: RunKey) {
         let budget = self.strategy.tail_budget(timed.id.timed(), round.outcome.tally.steps);
-        while round.tail.need_more(budget) && round.outcome.violation.is_none() {
+        while round.tail.need_more(budget) && round.outcome.failure.is_none() {
             let run = self.look_up(timed.followed_by(RunId::Tail, round.tail.runs));
             let (entry, result) = self.execute(run);
             round.runs.push(RunCost::of(run, &result.outcome));
@@ -417,7 +419,7 @@ impl<'a> Runner<'a> {
         if outcome.recovery_undecided {
             round.undecided.get_or_insert_with(|| entry.clone());
         }
-        if outcome.violation.is_some() {
+        if outcome.failure.is_some() {
             round.entry = entry;
         }
         round.outcome.add_findings(outcome);
@@ -437,13 +439,13 @@ pub(in crate::simulate) fn sampled_plan(
     fitted.run(&PreparedScenario::new(scenario), key).whole_plan()
 }
 
-impl Outcome {
+impl RunOutcome {
     /// Adds the results of a run, without its tally and digest, to the timed run that it follows.
-    fn add_findings(&mut self, added: Outcome) {
+    fn add_findings(&mut self, added: RunOutcome) {
         // No `..`, so that a new field is a compile error here. Virtual time and client metrics
         // describe timed runs: under constant faults they say nothing about a protocol.
-        let Outcome {
-            violation,
+        let RunOutcome {
+            failure,
             tally: _,
             goals,
             marks,
@@ -458,7 +460,7 @@ impl Outcome {
             measures: _,
             digest: _,
         } = added;
-        self.violation = violation;
+        self.failure = failure;
         self.goals.iter_mut().zip(goals).for_each(|(reached, also)| *reached |= also);
         for (mark, times) in marks {
             *self.marks.entry(mark).or_default() += times;

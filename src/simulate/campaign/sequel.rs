@@ -1,9 +1,9 @@
 //! The runs that a campaign would have made after a failure.
 
-use crate::scenario::Violation;
+use crate::scenario::Failure;
 use crate::simulate::campaign::recording::repeat_failure;
 use crate::simulate::campaign::runner::Runner;
-use crate::simulate::campaign::{Campaign, Failure};
+use crate::simulate::campaign::{Campaign, FailedRun};
 use crate::simulate::{RunId, RunKey, Sampler};
 use crate::system::untyped::AnyScenario;
 
@@ -27,15 +27,15 @@ impl Sequel {
     pub(crate) fn rounds_after<'a>(
         &'a self,
         scenario: &'a AnyScenario,
-        failure: &Failure,
-        is_wanted: &'a dyn Fn(&Violation) -> bool,
-    ) -> impl Iterator<Item = Option<Failure>> + use<'a> {
+        failure: &FailedRun,
+        is_wanted: &'a dyn Fn(&Failure) -> bool,
+    ) -> impl Iterator<Item = Option<FailedRun>> + use<'a> {
         let runner = Runner::new(scenario, &self.campaign, self.sampler).ok();
         let (seed, last) = (failure.seed, RunId::of(failure.run).timed());
         (last.saturating_add(1)..u64::MAX).map_while(move |run| {
             let runner = runner.as_ref()?;
             let round = runner.sampled_round(RunKey::decode(seed, self.sampler.run_number(run)));
-            let violation = round.outcome.violation.filter(is_wanted);
+            let violation = round.outcome.failure.filter(is_wanted);
             Some(violation.and_then(|found| repeat_failure(runner, &round.entry, &found)))
         })
     }

@@ -12,7 +12,7 @@ use splitbrain_invariants::interrupt::Interrupt;
 use crate::observer::Observer;
 use crate::simulate::campaign::Campaign;
 use crate::simulate::campaign::announcement::Announcement;
-use crate::simulate::campaign::kinds::FailureKinds;
+use crate::simulate::campaign::kinds::{DistinctFailure, FailureKinds};
 use crate::simulate::campaign::runner::{Round, Runner};
 use crate::simulate::campaign::sampler::Sampler;
 use crate::simulate::campaign::totals::{
@@ -58,12 +58,21 @@ pub(crate) fn append(
     if let Some(results) = &campaign.from {
         merged.load(results, campaign)?;
         merged.results.goals.clone_from(&results.goals);
-        kinds.resume(&results.kept);
     }
     // The machine that made the shard may have run other code.
     let (first, from) = (campaign.first + merged.results.runs, Some(Box::new(shard.clone())));
     let range = Campaign { first, from, ..campaign.clone() };
     let runner = runner(scenario, &range, Sampler::Both)?;
+    if let Some(results) = &campaign.from {
+        // A file lacks the sites by which panics differ.
+        let with_site = |kept: &DistinctFailure| {
+            let saved = kept.failure(scenario);
+            let repeated = saved.is_panic().then(|| runner.outcome_of(kept.run).failure).flatten();
+            repeated.filter(|failure| failure.text() == saved.text()).unwrap_or(saved)
+        };
+        kinds.resume(&results.kept, &Vec::from_iter(results.kept.iter().map(with_site)));
+    }
+
     let mut part = CampaignTotals::new(scenario, campaign);
     let shard_kinds = &mut FailureKinds::new(scenario, usize::MAX);
     let resumed = part.resume(shard, &runner, shard_kinds, &Interrupt::default());
@@ -96,8 +105,8 @@ pub(crate) fn append(
     }
     merged.timers.0.retain(|kind, _| part.timers.0.contains_key(kind));
     // Resuming has replaced the saved reasons, which another build may have worded differently.
-    for failure in &shard_kinds.failures {
-        kinds.record(failure.run, &failure.violation(), failure.alike);
+    for kept in &shard_kinds.kept {
+        kinds.record(kept.run, &kept.failure, kept.alike);
     }
     Ok(merged.to_save(&kinds))
 }

@@ -9,13 +9,13 @@ use crate::protocol::Span;
 use crate::scenario::capturing::Capture;
 use crate::scenario::facts::Note;
 use crate::scenario::verdict::Evidence;
-use crate::scenario::{DETERMINISTIC, Violation};
+use crate::scenario::{DETERMINISTIC, Failure};
 use crate::simulate::campaign::abandoned::AbandonedRound;
 use crate::simulate::campaign::corpus::Entry;
 use crate::simulate::campaign::fitted::Fitted;
 use crate::simulate::campaign::kinds::{DistinctFailure, FailureKinds};
 use crate::simulate::campaign::runner::Runner;
-use crate::simulate::campaign::sampler::{RunId, RunKey};
+use crate::simulate::campaign::sampler::RunId;
 use crate::simulate::campaign::{Campaign, Simulation};
 use crate::simulate::counts::Counts;
 use crate::simulate::revision::{self, Revision};
@@ -141,7 +141,7 @@ pub(in crate::simulate) struct CampaignTotals {
     /// Whether resuming failed because the saved state may be from another release.
     pub(in crate::simulate) is_outdated: bool,
     /// A run that failed while an earlier one was interrupted. The totals end before it.
-    pub(super) later_failure: Option<(Entry, Violation)>,
+    pub(super) later_failure: Option<(Entry, Failure)>,
     /// The round that has ended the campaign as inconclusive. The totals end before it too.
     pub(super) abandoned: Option<Box<AbandonedRound>>,
 }
@@ -203,7 +203,7 @@ impl CampaignTotals {
         CampaignState {
             digest: format!("{:016x}", self.digest),
             first_digest: format!("{:016x}", self.first_digest),
-            kept: kinds.failures.clone(),
+            kept: kinds.to_save(),
             ..results.with_unaccepted(&self.unaccepted).with_revision(self.revision)
         }
     }
@@ -276,19 +276,19 @@ impl CampaignTotals {
         {
             // Releases add to the evidence that a pass of programs needs.
             self.is_outdated = runner.prepared.scenario.runs_programs();
-            kinds.resume(&results.kept);
+            kinds.resume(&results.kept, &[]);
             return Err(why);
         }
         if let Some(why) = self.revision.refusal(runner.prepared.scenario, &runner.campaign.plans) {
             self.is_outdated = true;
-            kinds.resume(&results.kept);
+            kinds.resume(&results.kept, &[]);
             return Err(why);
         }
 
-        let mut failures = results.kept.clone();
-        let compared = interrupt.run(|| self.repeat_runs(runner, &mut failures));
+        let mut repeated = Vec::new();
+        let compared = interrupt.run(|| self.repeat_runs(runner, &results.kept, &mut repeated));
         self.results.goals.clone_from(&results.goals);
-        kinds.resume(&failures);
+        kinds.resume(&results.kept, &repeated);
         match compared {
             Ok(unchanged) => unchanged.map(|()| Resumed::Verified),
             Err(why) => Ok(Resumed::Interrupted(why)),
@@ -312,15 +312,15 @@ impl CampaignTotals {
         known > 0 && known == results.runs + paced.runs + results.tail().unwrap_or_default().runs
     }
 
-    /// Checks that the first run and `failures` give their saved results, and updates the reasons.
+    /// Checks that the first run and the `kept` runs give their saved results. Adds the failures of
+    /// those to `repeated`.
     fn repeat_runs(
         &mut self,
         runner: &Runner<'_>,
-        failures: &mut [DistinctFailure],
+        kept: &[DistinctFailure],
+        repeated: &mut Vec<Failure>,
     ) -> Result<(), String> {
         let campaign = runner.campaign;
-        let repeat =
-            |run| runner.execute(runner.look_up(RunKey::decode(campaign.seed, run))).1.outcome;
         let fitted = || runner.fitted().is_scaled().then_some("did not fit runs to the timers");
         let changed = |run, correction: Option<&str>| {
             let run = RunId::of(run);
@@ -332,19 +332,23 @@ impl CampaignTotals {
                 release.unwrap_or_default()
             )
         };
-        if self.results.runs > 0 && self.stamped(repeat(campaign.first).digest) != self.first_digest
+        if self.results.runs > 0
+            && self.stamped(runner.outcome_of(campaign.first).digest) != self.first_digest
         {
             let correction =
                 revision::before_first(runner.prepared.scenario, &campaign.plans).or_else(fitted);
             self.is_outdated = correction.is_some();
             return Err(changed(campaign.first, correction));
         }
-        for kept in failures.iter_mut().filter(|kept| kept.invariant != DETERMINISTIC) {
-            let same = repeat(kept.run)
-                .violation
-                .filter(|violation| violation.invariant == kept.invariant);
-            // The reason may have been reworded, and later failures are grouped by it.
-            kept.reason = same.ok_or_else(|| changed(kept.run, fitted()))?.reason;
+
+        for kept in kept {
+            if kept.invariant == DETERMINISTIC {
+                repeated.push(kept.failure(runner.prepared.scenario));
+                continue;
+            }
+            let same = runner.outcome_of(kept.run).failure;
+            let same = same.filter(|failure| failure.invariant == kept.invariant);
+            repeated.push(same.ok_or_else(|| changed(kept.run, fitted()))?);
         }
         Ok(())
     }
@@ -406,7 +410,7 @@ pub(crate) fn from_saved(
 ) -> Result<Simulation, String> {
     let mut totals = CampaignTotals::new(scenario, campaign);
     totals.load(results, campaign)?;
-    let violation = results.kept.first().map(DistinctFailure::violation);
+    let violation = results.kept.first().map(|kept| kept.failure(scenario).to_violation());
     let evidence = totals.evidence(scenario, campaign, violation.as_ref(), Some(why.to_string()));
     let untested = violation.map(|_| Note::Other(why.to_string())).into_iter().collect();
     Ok(totals.simulation(scenario, evidence, untested))

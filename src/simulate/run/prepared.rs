@@ -2,7 +2,7 @@
 
 use crate::simulate::run::Run;
 use crate::simulate::run::allowance::{Allowance, RunLimits};
-use crate::simulate::run::outcome::{Outcome, RunResult};
+use crate::simulate::run::outcome::{RunOutcome, RunResult};
 use crate::simulate::run::recovery_check::{CheckedTick, RecoveryCheck};
 use crate::simulate::run::stalls::RunRules;
 use crate::simulate::{Plan, RunKey};
@@ -41,7 +41,7 @@ impl<'a> PreparedScenario<'a> {
 
     /// Executes one run of `plan`. `key` has the seed and the run number. The run ends at the
     /// first violation, of the invariant `only` if that is given.
-    pub(crate) fn run(&self, plan: &Plan, key: RunKey, only: Option<&str>) -> Outcome {
+    pub(crate) fn run(&self, plan: &Plan, key: RunKey, only: Option<&str>) -> RunOutcome {
         self.execute(plan, key, only, RecordLevel::Nothing, None).0.outcome
     }
 
@@ -52,7 +52,7 @@ impl<'a> PreparedScenario<'a> {
         key: RunKey,
         only: Option<&str>,
         level: RecordLevel,
-    ) -> (Outcome, Journal) {
+    ) -> (RunOutcome, Journal) {
         let (result, journal) = self.record(plan, key, only, level);
         (result.outcome, journal)
     }
@@ -80,7 +80,7 @@ impl<'a> PreparedScenario<'a> {
     /// violation, replaces `outcome` with that of the shorter run, and returns its steps.
     pub(super) fn check_within_constraint(
         &self,
-        outcome: &mut Outcome,
+        outcome: &mut RunOutcome,
         (recovery, last_tick): (RecoveryCheck, CheckedTick),
         plan: &Plan,
         key: RunKey,
@@ -106,7 +106,7 @@ impl<'a> PreparedScenario<'a> {
         run.checks.recovery = RecoveryCheck::AtStepLimit;
         run.execute();
         let shorter = run.finish().0.outcome;
-        if shorter.violation.is_some() {
+        if shorter.failure.is_some() {
             *outcome = shorter;
             return Some(repeated.journal());
         }

@@ -1,8 +1,8 @@
 //! Decides the progress goal of a run, and the goals of its [audit](crate::scenario::audit).
 
 use crate::protocol::{ClientId, NodeId, Span};
-use crate::scenario::Violation;
 use crate::scenario::audit::RunStatus;
+use crate::scenario::{Failure, Reason};
 use crate::simulate::Tally;
 use crate::simulate::run::Run;
 use crate::simulate::run::deadline::Stall;
@@ -56,8 +56,8 @@ impl Run<'_> {
         if reason.is_some() {
             self.deadline.stall = Some(Stall { missed, waited: self.deadline.length });
         }
-        let invariant = progress.name.to_string();
-        self.outcome.violation = reason.map(|reason| Violation { invariant, reason });
+        self.outcome.failure =
+            reason.map(|text| Failure::of(self.scenario, progress.name, Reason::stated(text)));
     }
 
     /// Shows the step that `me` has just taken to the audit, before its messages are sent.

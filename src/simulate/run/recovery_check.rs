@@ -6,7 +6,7 @@ use crate::protocol::cuts::Cuts;
 use crate::protocol::{Links, NodeId};
 use crate::recovery::{Origin, Recovery, SHORTENING_STATES, UnfinishedRun, sample_failure};
 use crate::scenario::verdict::Omission;
-use crate::scenario::{Faults, InvariantKind, Scope, Violation};
+use crate::scenario::{Failure, Faults, InvariantKind, Scope};
 use crate::simulate::plan::permanent_cuts;
 use crate::simulate::plan::traits::RunTraits;
 use crate::simulate::run::event_queue::{Delivery, SimEvent};
@@ -129,8 +129,7 @@ impl PreparedScenario<'_> {
         let mut run = Run::new(self, &mut *cluster, plan, key, only);
         run.checks.ends_if_undecided = true;
         run.execute();
-        let invariant =
-            self.scenario.find_invariant(&run.finish().0.outcome.violation?.invariant)?;
+        let invariant = self.scenario.find_invariant(&run.finish().0.outcome.failure?.invariant)?;
         invariant.recovery_rules()?;
         let trace = cluster.journal().steps;
         let (state, _) = SearchState::after_trace(self.scenario, &trace);
@@ -169,7 +168,7 @@ impl Run<'_> {
         if self.scenario.faults.restarts == 0 && !self.may_stay_down() {
             for node in self.scenario.node_ids() {
                 let would_restart = !self.nodes[node.index()].up && !self.faults.stays_down(node);
-                if would_restart && self.outcome.violation.is_none() {
+                if would_restart && self.outcome.failure.is_none() {
                     self.restart(node);
                 }
             }
@@ -280,8 +279,8 @@ impl Run<'_> {
             .iter()
             .filter(|invariant| is_due(invariant) && only.is_none_or(|only| only == invariant.name))
         {
-            let reason = match &invariant.scope {
-                _ if self.outcome.violation.is_some() => return,
+            let failure = match &invariant.scope {
+                _ if self.outcome.failure.is_some() => return,
                 _ if invariant.kind() == InvariantKind::Recovers => {
                     let world = world.get_or_insert_with(|| self.cluster.world(&self.in_flight()));
                     let monitor = scenario
@@ -298,19 +297,21 @@ impl Run<'_> {
                     );
                     self.outcome.recovery_undecided |= failure.is_err();
                     match failure {
-                        Ok(run) => run.map(|run| run.to_string()),
-                        Err(_) => self.checks.ends_if_undecided.then(String::new),
+                        Ok(run) => run.map(|run| run.failure(scenario, invariant.name)),
+                        Err(_) if self.checks.ends_if_undecided => {
+                            Some(Failure::stated(invariant.name, "it is undecided".to_string()))
+                        }
+                        Err(_) => None,
                     }
                 }
                 Scope::Converges(..) if convergence => {
                     let result =
                         check_invariant(invariant, scenario, &self.cluster.world(&[]), None);
-                    result.err().map(|error| error.to_string())
+                    result.err().map(|reason| Failure::of(scenario, invariant.name, reason))
                 }
                 _ => None,
             };
-            let invariant = invariant.name.to_string();
-            self.outcome.violation = reason.map(|reason| Violation { invariant, reason });
+            self.outcome.failure = failure;
         }
     }
 

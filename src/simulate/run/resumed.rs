@@ -4,7 +4,7 @@
 //! middle of an event, and no `Run` has to outlive a request.
 
 use crate::protocol::node::catch_panic;
-use crate::protocol::{Act, Chooser, ClientId, Links, NodeId, Panicked, Span};
+use crate::protocol::{Act, Chooser, ClientId, Links, NodeId, Span};
 use crate::scenario::InvariantKind;
 use crate::simulate::plan::validate::MAX_FAULT_PHASE;
 use crate::simulate::run::clients::ClientPosition;
@@ -119,8 +119,9 @@ impl Resumed<'_> {
             run.take_over(in_flight, self.clients);
             run.continue_for(count, &mut watched);
         });
-        if let Err(Panicked(message)) = result {
-            watched.end = Some(RunEnd::Violated(run.cluster.panicked(&message, &mut run.output)));
+        if let Err(panic) = result {
+            let failure = run.cluster.panicked(panic, &mut run.output);
+            watched.end = Some(RunEnd::Violated(failure.to_violation()));
             if has_resumed {
                 run.move_steps_to(&mut watched);
             }
@@ -258,8 +259,8 @@ impl Run<'_> {
         while watched.end.is_none() && watched.steps.len() < count {
             let has_event = !self.has_ended() && self.take_next_event();
             idle_events = if self.move_steps_to(watched) { 0 } else { idle_events + 1 };
-            if let Some(violation) = &self.outcome.violation {
-                watched.end = Some(RunEnd::Violated(violation.clone()));
+            if let Some(violation) = &self.outcome.failure {
+                watched.end = Some(RunEnd::Violated(violation.to_violation()));
             } else if !has_event || idle_events > MAX_IDLE_EVENTS {
                 watched.end = Some(RunEnd::Idle);
             }

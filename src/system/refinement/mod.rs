@@ -8,25 +8,24 @@ pub(crate) mod simulation;
 
 use std::any::Any;
 
-use splitbrain_invariants::{InvariantError, InvariantResult};
+use splitbrain_invariants::InvariantResult;
 
 use crate::protocol::node::try_user_code;
-use crate::protocol::{Panicked, Protocol, World};
-use crate::scenario::invariant::panic_as_violation;
-use crate::scenario::{AbstractState, Invariant, MonitorState, RefinementKind, Scenario};
+use crate::protocol::{Panic, Protocol, World};
+use crate::scenario::{AbstractState, Invariant, MonitorState, Reason, RefinementKind, Scenario};
 use crate::system::untyped::Value;
 
 /// The abstract states that one state maps to, by monitor. A monitor has none if it is not a
 /// mapping of states, or is already violated.
 #[derive(PartialEq, Eq, Hash, Default)]
-pub(crate) struct MappedStates(Vec<Result<Option<Box<dyn AbstractState>>, Panicked>>);
+pub(crate) struct MappedStates(Vec<Result<Option<Box<dyn AbstractState>>, Panic>>);
 
 /// The result of checking the mappings, by index among the monitors.
 #[derive(Default)]
 pub(crate) struct MappingResults {
     /// The monitors whose abstract state changed.
     pub(crate) changed: Vec<usize>,
-    pub(crate) violations: Vec<(usize, InvariantError)>,
+    pub(crate) violations: Vec<(usize, Reason)>,
 }
 
 impl MappedStates {
@@ -98,9 +97,8 @@ impl MappedStates {
 }
 
 impl MappingResults {
-    fn add(&mut self, index: usize, result: Result<InvariantResult, Panicked>) {
-        self.violations
-            .extend(panic_as_violation(result).err().map(|violation| (index, violation)));
+    fn add(&mut self, index: usize, result: Result<InvariantResult, Panic>) {
+        self.violations.extend(Reason::of_check(result).err().map(|violation| (index, violation)));
     }
 
     /// Marks the monitors of the violated refinements.
@@ -131,7 +129,7 @@ pub(crate) fn typed_action(timer: &dyn Any) -> &dyn Any {
 pub(crate) fn observe_action<P: Protocol>(monitors: &mut [MonitorState<P>], action: &P::Timer) {
     for monitor in monitors.iter_mut().filter(|monitor| monitor.violation.is_none()) {
         monitor.violation =
-            panic_as_violation(try_user_code(|| monitor.monitor.observe_action(action))).err();
+            Reason::of_check(try_user_code(|| monitor.monitor.observe_action(action))).err();
     }
 }
 

@@ -13,7 +13,7 @@ use crate::protocol::{
     Outbox, Protocol, RandomInputs, Rules, RuntimeHooks, Shared, StateView, Steps, Summary, Terms,
 };
 use crate::scenario::audit::KnownViolation;
-use crate::scenario::{FunctionId, SampledOperation, To, Violation};
+use crate::scenario::{Failure, FunctionId, SampledOperation, To};
 use crate::system::untyped::numbered_cluster::ClusterFactory;
 use crate::system::untyped::recipes::Recipes;
 use crate::system::untyped::{
@@ -36,7 +36,7 @@ struct CheckContext {
 
 /// A run on set links that violates an invariant, and that the scenario's own links do not allow.
 pub(crate) struct DuplicatedRun {
-    pub(crate) violation: Violation,
+    pub(crate) violation: Failure,
     pub(crate) trace: Vec<AnyStep>,
 }
 
@@ -50,6 +50,7 @@ pub(crate) trait ErasedProtocol:
     fn digest(&self) -> u64;
     /// Returns the sizes of a node and of a message in bytes, excluding heap memory.
     fn sizes(&self) -> (usize, usize);
+    fn type_name(&self) -> &'static str;
     /// Returns the predicate of the scenario's state constraint, if it has one.
     fn constraint_id(&self) -> Option<FunctionId>;
     /// Starts a node.
@@ -150,6 +151,11 @@ impl AnyProtocol {
     /// Returns the sizes of a node and of a message in bytes, excluding heap memory.
     pub(crate) fn sizes(&self) -> (usize, usize) {
         self.0.sizes()
+    }
+
+    /// Returns the name of the protocol's own type.
+    pub(crate) fn type_name(&self) -> &'static str {
+        self.0.type_name()
     }
 
     /// Returns the predicate of the scenario's state constraint, if it has one.

@@ -93,6 +93,10 @@ impl<P: Protocol> ErasedProtocol for Typed<P> {
         (size_of::<Node<P>>(), size_of::<P::Message>())
     }
 
+    fn type_name(&self) -> &'static str {
+        std::any::type_name::<P>()
+    }
+
     fn constraint_id(&self) -> Option<FunctionId> {
         Some(FunctionId::at(match self.scenario.boundary.as_ref()?.within {
             ConstraintPredicate::World(predicate) => predicate as usize,

@@ -19,7 +19,7 @@ use crate::explore::threads::Threads;
 use crate::observer::{DiskUse, Observer};
 use crate::protocol::node;
 use crate::scenario::facts::StopReason;
-use crate::scenario::{Bound, Violation};
+use crate::scenario::{Bound, Failure};
 
 /// The bytes of the miss log that a resumed search replays before it first checks its limits.
 const FIRST_LOG_BYTES: usize = 1 << 18;
@@ -150,9 +150,7 @@ impl Core<'_> {
             levels: self.findings.levels.clone(),
             unreduced: self.findings.unreduced.clone(),
             counts: self.counts(),
-            found: found
-                .map(|(violation, steps)| (violation.invariant, violation.reason, steps))
-                .collect(),
+            found: found.map(|(it, steps)| (it.invariant.clone(), it.to_saved(), steps)).collect(),
             answers: values.tables_digest(&self.tables),
         });
         self.archive.as_mut().expect("an archive").add_checkpoint(&checkpoint, &miss_log)?;
@@ -224,7 +222,9 @@ impl Core<'_> {
         self.findings.levels = last.levels;
         self.findings.unreduced = last.unreduced;
         self.add_counts(&last.counts);
-        let found = |(invariant, reason, steps)| (Violation { invariant, reason }, steps);
+        let found = |(invariant, reason, steps): (String, String, _)| {
+            (Failure::from_saved(&invariant, &reason), steps)
+        };
         self.findings.found = last.found.into_iter().map(found).collect();
         observer.stored(DiskUse::Resumed, self.len());
         let fits_in_memory =

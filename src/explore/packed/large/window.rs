@@ -24,7 +24,7 @@ use crate::explore::packed::values::Values;
 use crate::explore::packed::visited::Visited;
 use crate::explore::threads::Threads;
 use crate::observer::Observer;
-use crate::scenario::Violation;
+use crate::scenario::Failure;
 use crate::scenario::facts::StopReason;
 
 /// The current window. While it is open, the search numbers its states from 0.
@@ -188,10 +188,10 @@ impl Core<'_> {
     /// Rebuilds the traces of these violations, and records them.
     pub(super) fn rebuild_traces(&mut self, untraced: Vec<UntracedViolation>) -> io::Result<()> {
         for UntracedViolation { invariant, reason, from, step } in untraced {
-            let violation = Violation { invariant, reason };
+            let violation = Failure::from_saved(&invariant, &reason);
             if self.findings.is_new(&violation) {
                 let (mut trace, renaming) = self.path_on_disk(from).map_err(|error| {
-                    let Violation { invariant, reason } = &violation;
+                    let reason = violation.text();
                     io::Error::other(format!("`{invariant}` is violated ({reason}), but {error}"))
                 })?;
                 trace.push(PackedStep { by: renaming, ..step });

@@ -48,9 +48,9 @@ use crate::explore::packed::trace::{NO_OUTCOME, PackedStep};
 use crate::explore::packed::values::{Cause, HandlerResult, Values};
 use crate::explore::threads::Threads;
 use crate::protocol::{Envelope, InFlightRef, Mailbox, NodeId, Protocol};
-use crate::scenario::Violation;
-use crate::system::SearchState;
+use crate::scenario::Failure;
 use crate::system::untyped::{AnyScenario, AnyStep, AnyWorld};
+use crate::system::{LastStep, SearchState};
 use crate::util::lists::{SharedSort, collect_by_insert};
 
 /// The images of the interned values under every renaming.
@@ -554,7 +554,7 @@ impl Values<'_> {
         ids: &[u32],
         node: usize,
         goals: &[usize],
-        (violated, reached): &(Vec<Violation>, Vec<usize>),
+        (violated, reached): &(Vec<Failure>, Vec<usize>),
     ) -> Result<(), String> {
         let Some(ValueImages { group, locals, .. }) = &self.images else { return Ok(()) };
         let slots = &ids[..self.nodes.len()];
@@ -573,11 +573,12 @@ impl Values<'_> {
                     }
                 }
             }
-            let (others, other_reached) = self.evaluate(&image, group.node(renaming, node), goals);
+            let last = LastStep::at(NodeId::at(group.node(renaming, node)), None);
+            let (others, other_reached) = self.evaluate(&image, last, goals);
             if violated.is_empty() && others.is_empty() && other_reached == *reached {
                 continue;
             }
-            let names = |found: &[Violation]| {
+            let names = |found: &[Failure]| {
                 collect_by_insert(found.iter().map(|violation| violation.invariant.clone()))
             };
             let (one, other): (BTreeSet<String>, BTreeSet<String>) =

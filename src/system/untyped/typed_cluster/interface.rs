@@ -7,10 +7,10 @@ use crate::protocol::connections::{Arrival, ConnectionFault, ConnectionWork, Pee
 use crate::protocol::node::{catch_panic, in_user_code, scenario_error, try_user_code};
 use crate::protocol::pacing::{Flow, Pacing};
 use crate::protocol::{
-    Act, Chooser, ClientId, Links, Node, NodeId, Occurrence, Outbox, Panicked, Protocol, Shared,
-    Span, Step, World,
+    Act, Chooser, ClientId, Links, Node, NodeId, Occurrence, Outbox, Panic, Protocol, Shared, Span,
+    Step, World,
 };
-use crate::scenario::Violation;
+use crate::scenario::Failure;
 use crate::scenario::audit::{AuditedStep, RunStatus};
 use crate::scenario::invariant::GoalCondition;
 use crate::scenario::rules::To;
@@ -176,21 +176,20 @@ impl<P: Protocol> Cluster for TypedCluster<'_, P> {
         self.monitors[index].lifted()
     }
 
-    fn violation(&mut self) -> Option<Violation> {
-        if let Some(Panicked(reason)) = &self.observations.panicked {
-            return Some(Violation::of_panic(reason.clone()));
+    fn violation(&mut self) -> Option<Failure> {
+        if let Some(panic) = &self.observations.panicked {
+            return Some(Failure::of_goal_panic(panic.clone()));
         }
         let found = violations_of(self.scenario, &self.world, &self.monitors, self.scope);
-        let is_selected = |found: &Violation| self.only.is_none_or(|only| only == found.invariant);
+        let is_selected = |found: &Failure| self.only.is_none_or(|only| only == found.invariant);
         found.into_iter().find(is_selected)
     }
 
-    fn panicked(&mut self, message: &str, output: &mut StepOutput) -> Violation {
+    fn panicked(&mut self, panic: Panic, output: &mut StepOutput) -> Failure {
         output.lost = self.out.lost;
-        let panicked = Panicked(message.to_string());
         let Some((node, _)) = self.current else {
             // If the full check passes, the panic came from an incremental check.
-            return self.panic_violation(&panicked).unwrap_or_else(|| scenario_error(message));
+            return self.panic_violation(&panic).unwrap_or_else(|| scenario_error(&panic.message));
         };
         if node.index() < self.world.nodes.len() {
             // A monitor may also panic on the events that the handler emitted.
@@ -198,9 +197,9 @@ impl<P: Protocol> Cluster for TypedCluster<'_, P> {
         } else {
             self.record_start(node);
         }
-        let is_selected = |found: &Violation| self.only.is_none_or(|only| only == found.invariant);
+        let is_selected = |found: &Failure| self.only.is_none_or(|only| only == found.invariant);
         let cause = violated_before_panic(self.scenario, &self.world).into_iter().find(is_selected);
-        cause.unwrap_or(Violation::of_panic(panicked.reason_in(&self.scenario.protocol, node)))
+        cause.unwrap_or(Failure::of_panic(&self.scenario.protocol, node, panic))
     }
 
     fn clock(&self, me: NodeId) -> Option<u64> {

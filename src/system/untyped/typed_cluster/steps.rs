@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use crate::protocol::node::{in_user_code, try_user_code};
-use crate::protocol::{Act, NodeId, Occurrence, Outbox, Panicked, Protocol, Span, Step};
-use crate::scenario::Violation;
+use crate::protocol::{Act, NodeId, Occurrence, Outbox, Panic, Protocol, Span, Step};
+use crate::scenario::Failure;
 use crate::scenario::invariant::GoalCondition;
 use crate::scenario::rules::To;
 use crate::system::refinement::simulation::{RunParts, RunRefinement};
@@ -220,7 +220,7 @@ impl<'a, P: Protocol> TypedCluster<'a, P> {
     }
 
     /// Returns the violation for a panic in an invariant or a goal, rather than in a handler.
-    pub(super) fn panic_violation(&mut self, panicked: &Panicked) -> Option<Violation> {
+    pub(super) fn panic_violation(&mut self, panicked: &Panic) -> Option<Failure> {
         if self.observations.running.is_some() {
             let goals = &self.goals;
             let monitors = &mut self.monitors;
@@ -232,13 +232,11 @@ impl<'a, P: Protocol> TypedCluster<'a, P> {
             let named = self.scenario.history_names().zip(violation);
             if let Some((name, Some(violation))) = named.into_iter().find(|(_, one)| one.is_some())
             {
-                let invariant = name.to_string();
-                let reason = violation.to_string();
-                return Some(Violation { invariant, reason });
+                return Some(Failure::of(self.scenario, name, violation.clone()));
             }
         }
-        if let Some(Panicked(reason)) = &self.observations.panicked {
-            return Some(Violation::of_panic(reason.clone()));
+        if let Some(panic) = &self.observations.panicked {
+            return Some(Failure::of_goal_panic(panic.clone()));
         }
         let found = violations_of(self.scenario, &self.world, &self.monitors, self.scope);
         found.into_iter().next().or_else(|| {
@@ -247,7 +245,7 @@ impl<'a, P: Protocol> TypedCluster<'a, P> {
                 let panicked =
                     try_user_code(|| predicate(&self.scenario.protocol, &self.world.nodes))
                         .err()?;
-                Some(Violation::of_goal(goal.name, &panicked))
+                Some(Failure::of_goal_panic(panicked.in_goal(goal.name)))
             })
         })
     }

@@ -90,7 +90,7 @@ impl Ring {
         (0..self.roles()).find(|role| self.node(*role) == node)
     }
 
-    fn check(&self, nodes: &Nodes<Ring>) -> InvariantResult {
+    pub fn check(&self, nodes: &Nodes<Ring>) -> InvariantResult {
         let view = (0..self.roles()).map(|role| &nodes[self.node(role).index()]);
         let view = view.fold(0, |view, node| 4 * view + if node.up { node.state.mode } else { 3 });
         require(self.good >> view & 1 == 1, "it is not")

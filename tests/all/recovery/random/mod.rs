@@ -7,6 +7,7 @@ mod courier;
 mod failure_laws;
 mod features;
 mod laws;
+mod reason_law;
 mod tables;
 
 use std::collections::{BTreeMap, BTreeSet};

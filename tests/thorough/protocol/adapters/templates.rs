@@ -40,6 +40,18 @@ fn a_pass_names_the_key_of_a_cloned_template() {
 }
 
 #[test]
+fn a_pass_does_not_name_the_key_of_another_check() {
+    let template = Scenario::new("template", Template(Keyed::new(0)), 1).client([(To::Any, ())]);
+    std::thread::scope(|scope| {
+        scope.spawn(|| (0..20).for_each(|_| drop(template.explore())));
+        for _ in 0..20 {
+            assert_eq!(template.explore().facts().caveats, [Note::DebugKey]);
+            assert!(!scenario(None).explore().facts().caveats.contains(&Note::DebugKey));
+        }
+    });
+}
+
+#[test]
 fn a_pass_names_the_key_of_a_monitor() {
     let initial = Keyed::by(0_u8, |_| String::new());
     let counts = Invariant::<Counter>::history("counts", "", initial, |count, _| {

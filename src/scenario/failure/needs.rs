@@ -1,16 +1,12 @@
-//! The engine's own description of a failure: what is violated, and what that depends on.
-//!
-//! `Violation` and `Counterexample` are released types that hold these facts as markers in their
-//! reason. [`FailureFacts::read`] and [`FailureFacts::to_violation`] convert them.
+//! The faults and settings that a failure depends on, and that its steps do not show.
 
 use std::borrow::Cow;
 
-use crate::protocol::cuts::Cuts;
 use crate::protocol::{NodeId, Protocol};
 use crate::scenario::cuts::CutRule;
-use crate::scenario::reason_format::{MarkedReason, Markers, TWO_VIEWS, ViolationKind};
+use crate::scenario::failure::{Failure, Loss};
 use crate::scenario::rebuilding::rebuilding;
-use crate::scenario::{Invariant, InvariantKind, RecoveryRules, Scenario, Violation};
+use crate::scenario::{Invariant, RecoveryRules, Scenario};
 
 /// The faults that a failure needs after its last step, because a node is down there.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -83,81 +79,29 @@ impl SimulationSetting {
     }
 }
 
-/// A violation, with everything that it depends on and that its steps do not show.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct FailureFacts {
-    invariant: String,
-    /// The kind, which includes the cuts and the loss of the messages in flight.
-    kind: Option<ViolationKind>,
-    /// Whether it is from a release that always assumed that loss, and so did not record it.
-    assumes_loss: bool,
-    markers: Markers,
-    /// The reason as reports show it: the user's text, after the engine's account of a loop.
-    text: String,
+/// What only the check that has found a failure knows. A file has a marker for each.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(crate) struct Markers {
+    /// The digest of the inputs that a stalled run has sampled from a strategy.
+    pub(crate) inputs: Option<u64>,
+    /// The nodes that a short check has crashed, although `may_crash` excludes them.
+    pub(crate) excluded_crashes: NodeBits,
+    /// Whether a violation of `converges` needs the loss of the messages in flight.
+    pub(crate) loses_in_flight: bool,
+    pub(crate) later: LaterFaults,
+    /// The number of runs that it took to find, if that exceeds the number of its own run.
+    pub(crate) effort_to_find: Option<u64>,
+    pub(crate) simulation: SimulationSetting,
 }
 
-impl FailureFacts {
-    /// Converts the fields of a released type.
-    pub(crate) fn read<P: Protocol>(scenario: &Scenario<P>, invariant: &str, reason: &str) -> Self {
-        let marked = MarkedReason::parse(reason);
-        let property = scenario.find_invariant(invariant);
-        // The reason of any other property is all the user's, whatever it looks like.
-        let kind = marked.kind().filter(|kind| match kind {
-            ViolationKind::Fairness => property.is_some_and(|it| it.refinement().is_some()),
-            _ => property.is_some_and(|it| it.kind() == InvariantKind::Recovers),
-        });
-        FailureFacts {
-            invariant: invariant.to_string(),
-            kind,
-            assumes_loss: kind.is_none() || marked.has_legacy_kind(),
-            markers: marked.markers,
-            text: marked.text.to_string(),
-        }
-    }
-
-    /// Converts the result of an engine or of a replay.
-    pub(crate) fn of<P: Protocol>(scenario: &Scenario<P>, violation: &Violation) -> Self {
-        FailureFacts::read(scenario, &violation.invariant, &violation.reason)
-    }
-
-    /// Returns the view of the released types.
-    pub(crate) fn to_violation(&self) -> Violation {
-        let reason = MarkedReason { text: &self.text, markers: self.markers }.to_string();
-        Violation { invariant: self.invariant.clone(), reason }
-    }
-
-    pub(crate) fn invariant(&self) -> &str {
-        &self.invariant
-    }
-
-    pub(crate) fn kind(&self) -> Option<ViolationKind> {
-        self.kind
-    }
-
-    pub(crate) fn simulation(&self) -> SimulationSetting {
-        self.markers.simulation
-    }
-
-    pub(crate) fn text(&self) -> &str {
-        &self.text
-    }
-
-    /// Returns the links that stay cut after faults stop.
-    pub(crate) fn cuts(&self) -> Cuts {
-        match self.kind {
-            Some(ViolationKind::RecoveryDespiteCuts { cuts, .. }) => cuts,
-            _ => Cuts::default(),
-        }
+impl Failure {
+    pub(crate) fn markers(&self) -> Markers {
+        *self.markers
     }
 
     /// Adds what only the check that has found the failure knows.
     pub(crate) fn recorded(self, markers: Markers) -> Self {
-        FailureFacts { markers, ..self }
-    }
-
-    /// Adds what was [`recorded`](Self::recorded) of another occurrence of this failure.
-    pub(crate) fn recorded_like(self, other: &FailureFacts) -> Self {
-        self.recorded(other.markers)
+        Failure { markers: Box::new(markers), ..self }
     }
 
     /// Returns the scenario that checks the invariant under the failure's cuts, and under no others.
@@ -170,11 +114,6 @@ impl FailureFacts {
             self.change_rules(scenario.to_mut(), |it| it.cuts = CutRule::Recorded(self.cuts()));
         }
         scenario
-    }
-
-    /// Returns whether equal changes have given a document two views.
-    pub(crate) fn has_two_views(&self) -> bool {
-        self.text.starts_with(TWO_VIEWS)
     }
 
     /// Returns the scenario in which views are rebuilt, if the failure needs that to repeat.
@@ -198,7 +137,8 @@ impl FailureFacts {
         if self.lacks_crashes(&scenario) {
             scenario.to_mut().crash_only(self.markers.excluded_crashes.iter());
         }
-        if self.recovery(&scenario).is_some() && (self.assumes_loss || self.loses_in_flight()) {
+        let may_lose = self.unrecovering().is_none_or(|run| run.loss != Loss::None);
+        if self.recovery(&scenario).is_some() && may_lose {
             self.change_rules(scenario.to_mut(), |rules| rules.despite_loss = true);
         }
         scenario
@@ -251,7 +191,8 @@ impl FailureFacts {
     }
 
     fn loses_in_flight(&self) -> bool {
-        !self.assumes_loss && self.kind.is_some_and(ViolationKind::may_lose)
+        self.unrecovering()
+            .is_some_and(|run| matches!(run.loss, Loss::Messages(_) | Loss::Uncounted))
     }
 
     fn lacks_loss_in_flight<P: Protocol>(&self, scenario: &Scenario<P>) -> bool {
