@@ -1,8 +1,10 @@
 //! Hints at the cause of a counterexample: the scenario, or the line that panicked.
 
 use super::{Counterexample, FoundBy};
+use crate::protocol::adapters::usage::AdapterUse;
 use crate::protocol::panic_site::recording;
 use crate::protocol::{Act, ClientId, Protocol};
+use crate::scenario::facts::Note;
 use crate::scenario::unreplayable::remedy;
 use crate::scenario::{DETERMINISTIC, InvariantKind, Scenario};
 use crate::system::replay::replay_all;
@@ -17,6 +19,8 @@ impl<P: Protocol> Counterexample<P> {
         }
         let hint = self.repeats_inputs(scenario).or_else(|| self.waits_for_timers(scenario));
         let hint = hint.or_else(|| self.discards_messages(scenario));
+        let hint =
+            hint.or_else(|| self.advice_on_loop(scenario)).or_else(|| shares_entropy(scenario));
 
         let site = self.failure(scenario).is_panic().then(|| self.panic_site(scenario)).flatten();
         match (hint, site) {
@@ -73,6 +77,20 @@ impl<P: Protocol> Counterexample<P> {
         })
     }
 
+    /// Returns the advice of an adapted model on the loop of a lasso.
+    fn advice_on_loop(&self, scenario: &Scenario<P>) -> Option<String> {
+        let advise = scenario.protocol.as_transitions()?.loop_advice()?;
+        let lasso = self.unrecovered(scenario)?;
+        let (prefix, cycle) = lasso.steps.split_at(lasso.loop_start?);
+
+        let state = replay_all(&scenario.erased(), prefix).ok()?;
+        let actions = cycle.iter().filter_map(|step| match &step.act {
+            Act::Timeout(action) => Some(format!("{action:?}")),
+            _ => None,
+        });
+        advise(&format!("{:?}", state.world.nodes[0].state), &Vec::from_iter(actions))
+    }
+
     /// Returns a hint if a state counts as quiescent although timers are set.
     fn waits_for_timers(&self, scenario: &Scenario<P>) -> Option<String> {
         let invariant = scenario.find_invariant(&self.invariant)?;
@@ -120,6 +138,12 @@ impl<P: Protocol> Counterexample<P> {
              only once, turn that off ({setting})"
         ))
     }
+}
+
+/// Returns a note if sealed machines may have shared their entropy.
+fn shares_entropy<P: Protocol>(scenario: &Scenario<P>) -> Option<String> {
+    let usage = scenario.erased().protocol.usage();
+    usage.has(AdapterUse::UnknownLife).then(|| Note::SharedEntropy.to_string())
 }
 
 fn is_async<P: Protocol>(scenario: &Scenario<P>) -> bool {

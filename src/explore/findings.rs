@@ -165,8 +165,8 @@ pub(super) struct Findings<S> {
     pub(super) liveness: LivenessFindings,
     /// Notes on what a pass does not show.
     pub(super) untested: Vec<String>,
-    /// Whether it has stored many whole states of a transition system.
-    pub(super) suggests_compact: bool,
+    /// The notes that matter only if nothing is found.
+    pub(super) pass_notes: Vec<Note>,
     known: Option<Box<KnownFilter>>,
 }
 
@@ -188,7 +188,7 @@ impl<S> Findings<S> {
             coverage: None,
             liveness: LivenessFindings::default(),
             untested: Vec::new(),
-            suggests_compact: false,
+            pass_notes: Vec::new(),
             known: KnownFilter::of(scenario),
         }
     }
@@ -211,7 +211,7 @@ impl<S> Findings<S> {
             coverage: self.coverage,
             liveness: self.liveness,
             untested: self.untested,
-            suggests_compact: self.suggests_compact,
+            pass_notes: self.pass_notes,
             known: self.known,
         }
     }
@@ -585,8 +585,8 @@ fn report<'a, S: Search<'a>>(
         facts.notes.push(note);
     }
     let untested = to_strings(&facts.notes);
-    if findings.suggests_compact && findings.found.is_empty() {
-        facts.notes.push(Note::WholeStates);
+    if findings.found.is_empty() {
+        facts.notes.append(&mut findings.pass_notes);
     }
     let begun_at = path.len();
     let with_prefix = |(failure, trace): (Failure, Vec<AnyStep>)| {

@@ -99,6 +99,7 @@ impl<P: Protocol> Node<P> {
         out: &mut Outbox<P>,
     ) -> Node<P> {
         out.reset(me, clock);
+        let _starting = Restarting::first();
         let call = Call::begin(protocol, (me, me), Cause::Start, &());
         let state = in_user_code(|| protocol.start(out));
         call.end(&state);

@@ -99,6 +99,22 @@ impl Panic {
     }
 }
 
+/// A panic that was caught to be resumed after others.
+#[cfg(feature = "stateright")]
+pub(super) struct Postponed(Box<dyn Any + Send>, Option<(String, Site)>);
+
+#[cfg(feature = "stateright")]
+impl Postponed {
+    pub(super) fn new(payload: Box<dyn Any + Send>) -> Postponed {
+        Postponed(payload, replace_last(None))
+    }
+
+    pub(super) fn resume(self) -> ! {
+        replace_last(self.1);
+        std::panic::resume_unwind(self.0)
+    }
+}
+
 impl Site {
     /// Returns whether `text` is the end of a report's note on this site, with at least the name of
     /// the file: `node.rs:70` or `panicked at src/node.rs:70;`.

@@ -358,6 +358,11 @@ pub enum Note {
     DebugKey,
     /// In a search, a sealed machine has read a clock that its adapter never advanced.
     StoppedClock,
+    /// In a search, a sealed machine may have had the entropy and the clock of an earlier one.
+    SharedEntropy,
+    /// This many states of a Stateright model have the hash of another, so Stateright would merge them.
+    #[non_exhaustive]
+    EqualHashes { states: usize },
 }
 
 /// The most inputs whose values a note shows.
@@ -449,6 +454,16 @@ impl fmt::Display for Note {
             ),
             Note::StoppedClock => f.write_str(
                 "a machine reads its clock, which never advanced in the search (Sealed::advance)",
+            ),
+            Note::SharedEntropy => f.write_str(
+                "a machine that a later handler creates, or a restart after the state has dropped \
+                 all machines, gets the entropy and the clock of the node's first one; keep a \
+                 machine in the state, and call Sealed::renew",
+            ),
+            Note::EqualHashes { states } => write!(
+                f,
+                "Stateright would merge {} with others, because their hashes are equal",
+                pluralize(states, "state")
             ),
             Note::WholeStates => f.write_str(
                 "to search in less memory, set Transitions::STORAGE to StateStorage::COMPACT",

@@ -125,6 +125,7 @@ pub(crate) fn key_caveats(scenario: &AnyScenario) -> Vec<Note> {
     caveats.extend(usage.has(AdapterUse::DebugKey).then_some(Note::DebugKey));
     let is_stopped = usage.has(AdapterUse::ClockRead) && !usage.has(AdapterUse::ClockSet);
     caveats.extend(is_stopped.then_some(Note::StoppedClock));
+    caveats.extend(usage.has(AdapterUse::UnknownLife).then_some(Note::SharedEntropy));
     caveats
 }
 

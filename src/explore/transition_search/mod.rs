@@ -13,6 +13,7 @@
 //! from [`transition_batch`](super::transition_batch) instead. [`starts`] stores the initial
 //! states, and [`traces`] turns paths into steps.
 
+mod equal_hashes;
 mod starts;
 mod traces;
 
@@ -31,7 +32,7 @@ use crate::observer::{Observer, Progress};
 use crate::protocol::transitions::state_expander::purity_note;
 use crate::protocol::{NodeId, Panic, Protocol, Shared, Steps, StoredStates};
 use crate::recovery::{Origin, OriginVisitor};
-use crate::scenario::facts::{StopReason};
+use crate::scenario::facts::{Note, StopReason};
 use crate::scenario::{Bound, Failure, RefinementKind, Scope, TimerBound};
 use crate::system::untyped::{AnyProtocol, AnyScenario, AnyState, AnyStep};
 use crate::system::{LastStep, LivenessViolation, SearchState};
@@ -144,6 +145,8 @@ pub(super) struct TransitionSearch<'a> {
     liveness: Option<LivenessCheck<'a>>,
     /// Whether the depth limit excludes a step to a state that the search does not store.
     has_cut_step: bool,
+    /// The number of states when equal hashes were last counted, or `None` once many were found.
+    counted_hashes: Option<usize>,
 }
 
 impl<'a> Search<'a> for TransitionSearch<'a> {
@@ -179,6 +182,7 @@ impl<'a> Search<'a> for TransitionSearch<'a> {
             properties,
             liveness: None,
             has_cut_step: false,
+            counted_hashes: Some(0),
         };
         search.store_starts()?;
         search.findings.unchanged_monitors = (0..scenario.history_names().count()).collect();
@@ -205,6 +209,9 @@ impl<'a> Search<'a> for TransitionSearch<'a> {
             if let Some(reason) = self.check_limits(index, observer) {
                 self.check_liveness(GraphExtent::Partial, observer)?;
                 return Ok(SearchEnd::Stopped(reason, index));
+            }
+            if self.findings.levels.last() == Some(&index) {
+                self.spread_equal_hashes(index)?;
             }
             index = self.advance(index, observer)?;
         }
@@ -242,8 +249,10 @@ impl<'a> Search<'a> for TransitionSearch<'a> {
         self.findings.coverage = wants_coverage.then(|| self.field_coverage());
         let bytes = self.bytes();
         self.findings.untested.extend(purity_note(self.states()));
-        self.findings.suggests_compact =
-            self.states() >= LARGE && self.worker.expander.suggests_compact();
+        if self.states() >= LARGE && self.worker.expander.suggests_compact() {
+            self.findings.pass_notes.push(Note::WholeStates);
+        }
+        self.findings.pass_notes.extend(self.merged_states());
         (self.findings, SearchStats { bytes, ..SearchStats::default() })
     }
 }

@@ -20,10 +20,18 @@ pub struct Incarnation {
 /// Until this is set, no state contains an incarnation.
 static IS_USED: AtomicBool = AtomicBool::new(false);
 
+/// What the node of the running handler is doing.
+#[derive(Clone, Copy)]
+enum Phase {
+    Running,
+    FirstStart,
+    /// With its next life, if the old state has an earlier one.
+    Restart(Option<Incarnation>),
+}
+
 thread_local! {
-    /// The next life of the node that is restarting.
-    static NEXT: Cell<Option<Incarnation>> = const { Cell::new(None) };
-    /// Whether its old state is being searched for incarnations.
+    static PHASE: Cell<Phase> = const { Cell::new(Phase::Running) };
+    /// Whether the old state of a restart is being searched for incarnations.
     static IS_VISITING: Cell<bool> = const { Cell::new(false) };
 }
 
@@ -31,35 +39,51 @@ impl Incarnation {
     /// During a restart, returns the successor of those in the old state. Otherwise returns the first.
     pub fn current() -> Incarnation {
         IS_USED.store(true, Relaxed);
-        NEXT.get().unwrap_or_default()
+        Incarnation::known().unwrap_or_default()
+    }
+
+    /// Returns the life that begins, if the node starts for the first time or its restart has found an
+    /// earlier one.
+    #[doc(hidden)]
+    pub fn known() -> Option<Incarnation> {
+        match PHASE.get() {
+            Phase::Running => None,
+            Phase::FirstStart => Some(Incarnation::default()),
+            Phase::Restart(next) => next,
+        }
     }
 
     /// Lets a restart that is searching the old state find this life. Otherwise it does nothing.
     #[doc(hidden)]
     pub fn announce(&self) {
         if IS_VISITING.get() {
-            let Incarnation { number, clock } = NEXT.get().unwrap_or_default();
+            let Incarnation { number, clock } = Incarnation::known().unwrap_or_default();
             let (number, clock) = (number.max(self.number + 1), clock.max(self.clock));
-            NEXT.set(Some(Incarnation { number, clock }));
+            PHASE.set(Phase::Restart(Some(Incarnation { number, clock })));
         }
     }
 }
 
-/// A restart in progress, until it is dropped.
-pub(crate) struct Restarting(Option<Incarnation>);
+/// A start or a restart in progress, until it is dropped. It holds the phase before it.
+pub(crate) struct Restarting(Phase);
 
 impl Restarting {
-    pub(crate) fn after(old: &(impl Ord + Clone)) -> Option<Restarting> {
-        IS_USED.load(Relaxed).then(|| {
-            let restarting = Restarting(NEXT.take());
+    /// Begins the first life of a node, unless it starts because a restart has wiped its disk.
+    pub(crate) fn first() -> Option<Restarting> {
+        matches!(PHASE.get(), Phase::Running).then(|| Restarting(PHASE.replace(Phase::FirstStart)))
+    }
+
+    pub(crate) fn after(old: &(impl Ord + Clone)) -> Restarting {
+        let restarting = Restarting(PHASE.replace(Phase::Restart(None)));
+        if IS_USED.load(Relaxed) {
             // Unlike equality and hashes, an ordering has no shortcut, so this visits every field.
             IS_VISITING.set(true);
             let _ = old.cmp(old);
             // `Keyed` compares only its key, but clones its value.
             drop(old.clone());
             IS_VISITING.set(false);
-            restarting
-        })
+        }
+        restarting
     }
 
     /// Returns whether this thread is searching an old state for incarnations.
@@ -71,7 +95,7 @@ impl Restarting {
 impl Drop for Restarting {
     fn drop(&mut self) {
         IS_VISITING.set(false);
-        NEXT.set(self.0);
+        PHASE.set(self.0);
     }
 }
 

@@ -21,6 +21,8 @@ pub enum AdapterUse {
     ClockRead,
     /// An adapter has set such a clock.
     ClockSet,
+    /// A sealed machine was created without knowing the node's earlier ones.
+    UnknownLife,
 }
 
 thread_local! {

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::fmt::{self, Debug};
 use std::hash::{BuildHasher, Hash, Hasher};
 use std::ops::Deref;
-use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use rustc_hash::FxSeededState;
@@ -14,8 +14,9 @@ use serde::{Deserialize, Serialize};
 use stateright::Model;
 
 use crate::protocol::node::scenario_error;
+use crate::protocol::panic_site::Postponed;
 use crate::protocol::transitions::storage::StateStorage;
-use crate::protocol::transitions::{ActionsTaken, Enabled};
+use crate::protocol::transitions::{ActionsTaken, Enabled, LoopAdvice};
 use crate::protocol::{Fairness, Transitions};
 use crate::util::lists::SharedSort;
 
@@ -69,8 +70,12 @@ pub struct StaterightAction {
 impl<M: StaterightModel> Transitions for StaterightSystem<M> {
     type State = StaterightState<M::State>;
     type Action = StaterightAction;
-    const STORAGE: StateStorage<Self::State> =
-        StateStorage { suggests_compact: false, ..StateStorage::WHOLE };
+    const STORAGE: StateStorage<Self::State> = StateStorage {
+        suggests_compact: false,
+        model_hash: Some(|state| state.hash),
+        ..StateStorage::WHOLE
+    };
+    const LOOP_ADVICE: Option<LoopAdvice> = Some(redelivery);
     const ASSUMPTION: Option<&'static str> =
         Some("steps beyond Model::within_boundary do not exist");
 
@@ -96,7 +101,7 @@ impl<M: StaterightModel> Transitions for StaterightSystem<M> {
                     steps.push((name, StaterightState::new(next)));
                 }
                 Ok(_) => {}
-                Err(panic) => panics.push((name, panic)),
+                Err(payload) => panics.push((name, Postponed::new(payload))),
             }
         }
 
@@ -118,7 +123,7 @@ impl<M: StaterightModel> Transitions for StaterightSystem<M> {
 
         // A panic belongs to the step that takes its action, and not to the one that enables it.
         for (name, panic) in panics {
-            enabled.add(action(name), |_| resume_unwind(panic));
+            enabled.add(action(name), |_| panic.resume());
         }
     }
 
@@ -127,12 +132,36 @@ impl<M: StaterightModel> Transitions for StaterightSystem<M> {
     }
 }
 
+/// Explains a loop that only delivers the copies in the default network of an `ActorModel`. A model is
+/// generic, so only its text shows that it is one.
+fn redelivery(state: &str, actions: &[String]) -> Option<String> {
+    let duplicates = state.contains("ActorModelState {") && state.contains("UnorderedDuplicating(");
+    let is_delivery = |action: &String| action.starts_with("Id(") && action.contains(" → ");
+    (duplicates && !actions.is_empty() && actions.iter().all(is_delivery)).then(|| {
+        "the loop only delivers the same messages again, which Stateright's default network can do \
+         forever; if yours cannot, call `init_network(Network::new_unordered_nonduplicating([]))`, \
+         and `within_boundary` to limit the messages in flight if actors retransmit"
+            .to_string()
+    })
+}
+
 /// Sorts the items of each set and map in `Debug` output, so that equal hash tables have equal texts.
 fn with_sorted_sets(text: &str) -> String {
     let mut sorted = String::new();
     // For each open bracket, the offset in `sorted` of each of its items.
     let mut open: Vec<Vec<usize>> = Vec::new();
+    let (mut is_quoted, mut is_escaped) = (false, false);
     for ch in text.chars() {
+        // A string may have any brackets.
+        let was_quoted = is_quoted;
+        let is_char = !is_quoted && sorted.ends_with('\'');
+        is_quoted ^= ch == '"' && !is_escaped && !is_char;
+        is_escaped = ch == '\\' && !is_escaped;
+        if was_quoted {
+            sorted.push(ch);
+            continue;
+        }
+
         // The braces of a struct have spaces inside.
         if matches!(ch, ')' | ']' | '}')
             && let Some(starts) = open.pop()
@@ -241,8 +270,8 @@ impl<S: Clone + PartialEq + Send + 'static> StaterightState<S> {
     }
 
     /// Numbers different states that have the same hash, in the order in which they are compared.
-    /// Nothing else can order them, because `Debug` may be incomplete too. Such states are rare, and
-    /// stay in memory.
+    /// Nothing else can order them, because `Debug` may be incomplete too. Such states stay in memory,
+    /// but a search orders only the alternatives of one action.
     fn rank(&self) -> usize {
         static SEEN: Mutex<BTreeMap<u64, Vec<Box<dyn Any + Send>>>> = Mutex::new(BTreeMap::new());
         let mut seen = SEEN.lock().unwrap_or_else(PoisonError::into_inner);

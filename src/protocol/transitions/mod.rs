@@ -23,6 +23,9 @@ use crate::protocol::{
 };
 use crate::util::shape::unquoted;
 
+/// Returns a remark on a loop, given the `Debug` output of its first state and of its actions.
+pub type LoopAdvice = fn(&str, &[String]) -> Option<String>;
+
 /// A transition system in the style of TLA+: states and actions, without nodes or messages.
 ///
 /// It is automatically a [`Protocol`] with a single node, so every engine works on it.
@@ -50,6 +53,10 @@ pub trait Transitions: Data {
     /// What every check of an adapted model assumes.
     #[doc(hidden)]
     const ASSUMPTION: Option<&'static str> = None;
+
+    /// Explains the loops that the library of an adapted model causes.
+    #[doc(hidden)]
+    const LOOP_ADVICE: Option<LoopAdvice> = None;
 
     /// Returns the initial states, like `Init` in TLA+.
     #[doc(alias("Init", "init_states"))]
@@ -199,6 +206,8 @@ pub trait Steps<P: Protocol> {
     fn initial_states(&self, from: usize) -> Box<dyn ExactSizeIterator<Item = P::State>>;
     /// Returns why states with equal keys are equivalent, if the system has a [`StateKey`].
     fn key_reason(&self) -> Option<String>;
+    /// Returns [`Transitions::LOOP_ADVICE`].
+    fn loop_advice(&self) -> Option<LoopAdvice>;
 }
 
 impl<T: Transitions> Steps<T> for T {
@@ -217,6 +226,10 @@ impl<T: Transitions> Steps<T> for T {
 
     fn key_reason(&self) -> Option<String> {
         self.state_key().map(|key| key.reason)
+    }
+
+    fn loop_advice(&self) -> Option<LoopAdvice> {
+        T::LOOP_ADVICE
     }
 }
 

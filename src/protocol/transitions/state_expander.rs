@@ -7,7 +7,7 @@ use std::mem::{replace, take};
 use crate::protocol::transitions::state_key::KeyedDrafts;
 use crate::protocol::transitions::storage::{StateDraft, StateDrafts};
 use crate::protocol::transitions::{ACTION_DELAY, ActionsTaken, Enabled};
-use crate::protocol::{FairAction, Fairness, Node, StateList, StoredStates, Transitions};
+use crate::protocol::{Data, FairAction, Fairness, Node, StateList, StoredStates, Transitions};
 use crate::util::lists::map_vec;
 
 /// This many states are expanded twice to check purity, and after them one in each interval.
@@ -41,6 +41,12 @@ pub trait StateExpander {
     fn expand(&mut self, stored: &StoredStates, state: usize) -> Option<usize>;
     /// Whether the user could store the states more compactly.
     fn suggests_compact(&self) -> bool;
+    /// Returns the hashes of all stored states, if the system adapts a model that has its own.
+    fn model_hashes(&self, stored: &StoredStates) -> Option<Vec<u64>>;
+    /// Returns the hash of a stored state that [includes its text](StoredStates::hash_texts).
+    fn hash_with_text(&mut self, list: &StateList, offset: u32) -> u32;
+    /// Returns whether a successor has the same text as the stored state that equals it, if any.
+    fn has_stored_text(&mut self, stored: &StoredStates, successor: usize) -> bool;
     /// Returns the offset of a successor, if it is stored.
     fn offset_of(&self, stored: &StoredStates, successor: usize) -> Option<u32>;
     /// Returns the [`Transitions::State`] that was expanded last. Fairness must be loaded.
@@ -141,6 +147,10 @@ impl<'a, T: Transitions> TypedExpander<'a, T> {
     }
 }
 
+fn hash_with_text(state: &impl Data) -> u32 {
+    StateDraft::new(0, (state, format!("{state:?}"))).hash
+}
+
 const OWN_NODE: &str = "a node of this system";
 
 impl<T: Transitions> StateExpander for TypedExpander<'_, T> {
@@ -183,6 +193,12 @@ impl<T: Transitions> StateExpander for TypedExpander<'_, T> {
         }
         let successors = self.take_actions(borrowed);
         self.spare = replace(&mut self.successors, successors);
+        if T::STORAGE.model_hash.is_some() && stored.hashes_texts() {
+            for (_, draft) in &mut self.successors {
+                self.drafts.read_draft(*draft, &mut self.next);
+                draft.hash = hash_with_text(&self.next);
+            }
+        }
         stored.prefetch(self.successors.iter().map(|(_, draft)| draft.hash));
         let repeats = state < MIN_PURITY_CHECKS || state.is_multiple_of(PURITY_INTERVAL);
         (!repeats || self.is_repeatable(borrowed)).then_some(self.successors.len())
@@ -190,6 +206,24 @@ impl<T: Transitions> StateExpander for TypedExpander<'_, T> {
 
     fn suggests_compact(&self) -> bool {
         T::STORAGE.suggests_compact
+    }
+
+    fn model_hashes(&self, stored: &StoredStates) -> Option<Vec<u64>> {
+        let hash = T::STORAGE.model_hash?;
+        let states =
+            stored.offsets().iter().map(|offset| self.drafts.borrow(stored.list(), *offset));
+        states.map(|state| state.map(hash)).collect()
+    }
+
+    fn hash_with_text(&mut self, list: &StateList, offset: u32) -> u32 {
+        self.drafts.read(list, offset, &mut self.next);
+        hash_with_text(&self.next)
+    }
+
+    fn has_stored_text(&mut self, stored: &StoredStates, successor: usize) -> bool {
+        let Some(offset) = self.offset_of(stored, successor) else { return true };
+        self.successor(successor);
+        hash_with_text(&self.next) == self.hash_with_text(stored.list(), offset)
     }
 
     fn offset_of(&self, stored: &StoredStates, successor: usize) -> Option<u32> {

@@ -22,12 +22,17 @@ pub struct StateStorage<S> {
     pub(super) new_drafts: fn(&S) -> Box<dyn StateDrafts<S>>,
     /// Whether a large search suggests `COMPACT` instead.
     pub(super) suggests_compact: bool,
+    /// Returns the hash of an adapted model's state, which may be equal for many states.
+    pub(super) model_hash: Option<fn(&S) -> u64>,
 }
 
 impl<S: Data> StateStorage<S> {
     /// Stores each state as it is, and clones it for each action. This works for any state.
-    pub const WHOLE: StateStorage<S> =
-        StateStorage { new_drafts: |_| Box::new(WholeDrafts::new()), suggests_compact: true };
+    pub const WHOLE: StateStorage<S> = StateStorage {
+        new_drafts: |_| Box::new(WholeDrafts::new()),
+        suggests_compact: true,
+        model_hash: None,
+    };
 }
 
 impl<S: Compact> StateStorage<S> {
@@ -38,6 +43,7 @@ impl<S: Compact> StateStorage<S> {
             Box::new(CompactDrafts { drafts: Vec::new(), ends: vec![0], scratch: state.clone() })
         },
         suggests_compact: false,
+        model_hash: None,
     };
 }
 
@@ -205,7 +211,7 @@ pub(super) struct StateDraft {
 }
 
 impl StateDraft {
-    fn new(number: usize, value: impl Hash) -> StateDraft {
+    pub(super) fn new(number: usize, value: impl Hash) -> StateDraft {
         // Without a seed, leading zeros would not affect the hash.
         let mut hasher = FxHasher::default();
         (0x9e37_79b9_u32, value).hash(&mut hasher);

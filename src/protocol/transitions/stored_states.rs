@@ -16,6 +16,7 @@ pub struct StoredStates {
     index: OffsetIndex,
     /// The inverse of `offsets`, if it is needed.
     numbers: Option<OffsetNumbers>,
+    hashes_texts: bool,
 }
 
 impl StoredStates {
@@ -23,7 +24,27 @@ impl StoredStates {
     pub(crate) fn new(expander: &dyn StateExpander, is_numbered: bool) -> StoredStates {
         let list = expander.new_list();
         let numbers = is_numbered.then(OffsetNumbers::default);
-        StoredStates { list, offsets: Vec::new(), index: OffsetIndex::with_capacity(0), numbers }
+        let index = OffsetIndex::with_capacity(0);
+        StoredStates { list, offsets: Vec::new(), index, numbers, hashes_texts: false }
+    }
+
+    /// Includes the `Debug` output of a state in its hash from now on. That is slow, but a lookup
+    /// compares all states with the same hash.
+    pub(crate) fn hash_texts(&mut self, expander: &mut dyn StateExpander) {
+        self.hashes_texts = true;
+        self.index.reset(self.offsets.len());
+        for &offset in &self.offsets {
+            self.index.insert(expander.hash_with_text(&self.list, offset), offset);
+        }
+    }
+
+    #[inline]
+    pub(crate) fn hashes_texts(&self) -> bool {
+        self.hashes_texts
+    }
+
+    pub(super) fn offsets(&self) -> &[u32] {
+        &self.offsets
     }
 
     #[inline]

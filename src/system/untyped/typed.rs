@@ -11,6 +11,7 @@ use crate::protocol::connections::{
 use crate::protocol::node::Knockout;
 use crate::protocol::random_inputs::RandomInputs;
 use crate::protocol::runtime::Wrapper;
+use crate::protocol::transitions::LoopAdvice;
 use crate::protocol::{
     ByzantineNodes, ClientId, Connections, Embeds, InFlightRef, Label, Mailbox, Node, NodeId,
     Occurrence, Outbox, Protocol, Rules, Shared, StateExpander, StateView, Steps, Summary, Terms,
@@ -340,6 +341,10 @@ impl<P: Protocol> Steps<AnyProtocol> for Typed<P> {
 
     fn key_reason(&self) -> Option<String> {
         self.transitions().key_reason()
+    }
+
+    fn loop_advice(&self) -> Option<LoopAdvice> {
+        self.transitions().loop_advice()
     }
 }
 

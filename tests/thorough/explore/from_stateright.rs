@@ -6,13 +6,16 @@ use std::borrow::Cow;
 use std::collections::{BTreeSet, HashSet};
 use std::fmt::{self, Debug};
 use std::hash::{Hash, Hasher};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use splitbrain::Scenario;
 use splitbrain::adapters::StaterightSystem;
 use splitbrain::engine::{Replay, replay};
 use splitbrain::explore::Limits;
-use splitbrain::testing::{assert_fixed, assert_reproduces};
-use stateright::actor::{Actor, ActorModel, Id, Network, Out};
+use splitbrain::report::Note;
+use splitbrain::testing::{CheckOptions, assert_fixed, assert_reproduces};
+use stateright::actor::{Actor, ActorModel, Id, Network, Out, model_timeout};
 use stateright::util::HashableHashSet;
 use stateright::{Checker, Expectation, Model, Property};
 use test_support::compare::threads::explore_on_any_threads;
@@ -311,5 +314,233 @@ fn a_panic_is_shown_at_the_action_that_panics() {
         let last = trace.lines().find(|line| line.starts_with('✗')).unwrap();
         assert!(last.contains("down") && last.contains("panics"), "{trace}");
         assert_contains(panic_message(|| checked.assert_holds()), "explore/from_stateright.rs:");
+    }
+}
+
+/// An actor of Stateright's default network, which keeps every message.
+#[derive(Clone, Copy)]
+enum Peer {
+    /// Actor 0 answers the request of each other actor.
+    Rpc,
+    /// It sets one timer, which does nothing.
+    Sleeper,
+}
+
+impl Actor for Peer {
+    /// Whether it is a request.
+    type Msg = bool;
+    /// Whether it has an answer.
+    type State = bool;
+    type Timer = ();
+    type Random = ();
+    type Storage = ();
+
+    fn on_start(&self, id: Id, _: &Option<()>, out: &mut Out<Self>) -> bool {
+        match self {
+            Peer::Sleeper => out.set_timer((), model_timeout()),
+            Peer::Rpc if usize::from(id) > 0 => out.send(Id::from(0), true),
+            Peer::Rpc => {}
+        }
+        false
+    }
+
+    fn on_msg(&self, _: Id, state: &mut Cow<bool>, from: Id, asks: bool, out: &mut Out<Self>) {
+        if asks {
+            out.send(from, false);
+        } else if !**state {
+            *state.to_mut() = true;
+        }
+    }
+}
+
+fn peers(peer: Peer, count: usize) -> ActorModel<Peer> {
+    ActorModel::new((), ()).actors(vec![peer; count]).property(
+        Expectation::Always,
+        "true",
+        |_, _| true,
+    )
+}
+
+#[test]
+fn a_loop_of_redeliveries_names_the_network_and_the_remedy() {
+    let rpc = |model: ActorModel<Peer>| {
+        let answered = model.property(Expectation::Eventually, "answered", |_, all| {
+            all.actor_states[1..].iter().all(|state| **state)
+        });
+        Scenario::from_stateright("rpc", answered).explore()
+    };
+    let remedy = "Network::new_unordered_nonduplicating([])";
+    assert_contains(panic_message(|| rpc(peers(Peer::Rpc, 3)).assert_holds()), remedy);
+    rpc(peers(Peer::Rpc, 3).init_network(Network::new_unordered_nonduplicating([]))).assert_holds();
+
+    // Nobody answers a sleeper, on any network.
+    assert!(!panic_message(|| rpc(peers(Peer::Sleeper, 3)).assert_holds()).contains(remedy));
+}
+
+/// The hash of Stateright's sets of timers does not say which actor has a timer.
+#[test]
+fn a_pass_says_how_many_states_stateright_merges() {
+    let merged = |notes: &[Note]| {
+        notes.iter().find_map(|note| match note {
+            Note::EqualHashes { states, .. } => Some(*states),
+            _ => None,
+        })
+    };
+    for actors in [1, 3, 9] {
+        let model = || peers(Peer::Sleeper, actors);
+        let theirs = model().checker().spawn_bfs().join().unique_state_count();
+        let scenario = Scenario::from_stateright("sleepers", model());
+        let checked = scenario.explore();
+        assert_eq!(checked.covered.states, 1 << actors);
+        let expected = (actors > 1).then(|| checked.covered.states - theirs);
+        assert_eq!(merged(&checked.facts().notes), expected);
+        let checked = scenario.check_using(&CheckOptions::new().budget(0.01));
+        assert_eq!(merged(&checked.facts().notes), expected);
+    }
+}
+
+/// Sets bits in any order. The hash of a state is their number.
+struct Bits {
+    width: u32,
+    comparisons: Arc<AtomicU64>,
+}
+
+#[derive(Clone)]
+struct CountedState(u32, Arc<AtomicU64>);
+
+impl PartialEq for CountedState {
+    fn eq(&self, other: &Self) -> bool {
+        self.1.fetch_add(1, Relaxed);
+        self.0 == other.0
+    }
+}
+
+impl Hash for CountedState {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        self.0.count_ones().hash(hasher);
+    }
+}
+
+impl Debug for CountedState {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.fmt(f)
+    }
+}
+
+impl Model for Bits {
+    type State = CountedState;
+    type Action = u32;
+
+    fn init_states(&self) -> Vec<CountedState> {
+        vec![CountedState(0, Arc::clone(&self.comparisons))]
+    }
+    fn actions(&self, state: &CountedState, actions: &mut Vec<u32>) {
+        actions.extend((0..self.width).filter(|bit| state.0 >> bit & 1 == 0));
+    }
+    fn next_state(&self, state: &CountedState, bit: u32) -> Option<CountedState> {
+        Some(CountedState(state.0 | 1 << bit, Arc::clone(&state.1)))
+    }
+    fn properties(&self) -> Vec<Property<Self>> {
+        vec![Property::<Self>::eventually("all", |bits, state| state.0.count_ones() == bits.width)]
+    }
+}
+
+#[test]
+fn equal_hashes_do_not_make_a_search_quadratic() {
+    let [small, large] = [8, 12].map(|width| {
+        let comparisons = Arc::new(AtomicU64::new(0));
+        let bits = Bits { width, comparisons: Arc::clone(&comparisons) };
+        let scenario = Scenario::from_stateright("bits", bits);
+        let explored = run_search(&scenario, &Limits::default());
+        assert!(explored.verdict.holds(), "{}", explored.verdict);
+        assert_eq!(explored.states, 1 << width);
+
+        let each = comparisons.load(Relaxed) / explored.transitions;
+        explore_on_any_threads(&scenario, &Limits::default());
+        each
+    });
+    // A level has up to 70 or 924 states with one hash.
+    assert!(large <= small.min(10), "{small} and {large} comparisons for each transition");
+}
+
+/// A grid whose states have one hash. They print their last action, or else a set of strings.
+struct Grid {
+    prints_action: bool,
+}
+
+#[derive(Clone)]
+struct Position([u8; 2], Option<usize>);
+
+impl PartialEq for Position {
+    fn eq(&self, other: &Self) -> bool {
+        self.0 == other.0
+    }
+}
+
+impl Hash for Position {
+    fn hash<H: Hasher>(&self, _: &mut H) {}
+}
+
+impl Debug for Position {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:?} {:?} {:?}", self.0, self.1, HashSet::from(["a)", "b\"", "c"]))
+    }
+}
+
+impl Model for Grid {
+    type State = Position;
+    type Action = usize;
+
+    fn init_states(&self) -> Vec<Position> {
+        vec![Position([0, 0], None)]
+    }
+    fn actions(&self, state: &Position, actions: &mut Vec<usize>) {
+        actions.extend((0..2).filter(|axis| state.0[*axis] < 19));
+    }
+    fn next_state(&self, Position(at, _): &Position, axis: usize) -> Option<Position> {
+        let mut at = *at;
+        at[axis] += 1;
+        Some(Position(at, self.prints_action.then_some(axis)))
+    }
+}
+
+#[test]
+fn equal_states_stay_equal_although_they_print_differently() {
+    for prints_action in [false, true] {
+        let scenario = Scenario::from_stateright("grid", Grid { prints_action });
+        assert_eq!(scenario.explore().covered.states, 400);
+    }
+}
+
+/// Both actions of its only state panic.
+struct Broken;
+
+const BROKEN_LINES: [u32; 2] = [line!() + 14, line!() + 15];
+
+impl Model for Broken {
+    type State = u8;
+    type Action = bool;
+
+    fn init_states(&self) -> Vec<u8> {
+        vec![0]
+    }
+    fn actions(&self, _: &u8, actions: &mut Vec<bool>) {
+        actions.extend([false, true]);
+    }
+    fn next_state(&self, _: &u8, action: bool) -> Option<u8> {
+        match action {
+            false => unreachable!(),
+            true => unreachable!(),
+        }
+    }
+}
+
+#[test]
+fn each_action_keeps_the_line_of_its_panic() {
+    let [one, other] = BROKEN_LINES.map(|line| format!("from_stateright.rs:{line}"));
+    for (known, other) in [(&one, &other), (&other, &one)] {
+        let options = CheckOptions::new().budget(0.01).known_violation("no-panic", known);
+        let checked = Scenario::from_stateright("broken", Broken).check_using(&options);
+        assert_contains(panic_message(|| checked.assert_no_violation_except_known()), other);
     }
 }

@@ -66,8 +66,9 @@
 //!   A search tries one seed for each, and says so.
 //! - **The clock** moves only when the adapter advances it. A restart does not set it back.
 //!
-//! A restart learns of earlier lives from the machines in the old state. So keep a machine there even after
-//! it has shut down. Otherwise the next life repeats the clock, and in a search the entropy, of the first.
+//! A restart learns of earlier lives from the machines in the old state. So keep every machine there, even
+//! after it has shut down. Otherwise the next life may set the clock back, and in a search repeat the entropy
+//! of an earlier one.
 //! Inside `Keyed`, a machine is found only if it is not behind an `Arc`.
 //!
 //! Global variables, addresses, thread IDs, spawned threads and `/dev/urandom` are not sealed. If they
@@ -145,8 +146,12 @@ pub struct Sealed<M: Machine> {
 
 impl<M: Machine> Sealed<M> {
     /// Creates a machine. Call it in [`Protocol::start`] or [`Protocol::restart`]. In other handlers, it
-    /// has the clock, and in a search the entropy, of the node's first machine; see [`renew`](Self::renew).
+    /// has the clock, and in a search the entropy, of the node's first machine, and the result says so.
+    /// There, [`renew`](Self::renew) the latest machine, or a clone of that one.
     pub fn new<P: Protocol>(start: M::Start, out: &mut Outbox<P>) -> Sealed<M> {
+        if Incarnation::known().is_none() {
+            AdapterUse::UnknownLife.record();
+        }
         Sealed::create(Incarnation::current(), None, start, out)
     }
 

@@ -2,13 +2,16 @@
 
 #![allow(clippy::disallowed_types, reason = "this type must become deterministic")]
 
+use std::cmp::Ordering;
 use std::collections::BTreeSet;
 use std::hash::{BuildHasher, RandomState};
 
 use splitbrain::adapters::Keyed;
+use splitbrain::report::Note;
 use splitbrain::*;
 use splitbrain_process::sealed::{Machine, Sealed};
 use test_support::engine::require;
+use test_support::golden::panic_message;
 
 /// It has a random ID.
 struct Session(u64);
@@ -28,7 +31,7 @@ impl Machine for Session {
     }
 }
 
-/// A node with this many sessions. An input renews one of them.
+/// A node with this many sessions. An input renews one of them, or adds one, or else drops them all.
 #[data(Saved)]
 struct Host(usize);
 
@@ -46,7 +49,11 @@ impl Protocol for Host {
     }
     fn on_message(&self, _: &mut Self::State, _: NodeId, _: Nothing, _: &mut Outbox<Self>) {}
     fn on_input(&self, sessions: &mut Self::State, index: usize, out: &mut Outbox<Self>) {
-        sessions[index].renew((), out);
+        match index.cmp(&sessions.len()) {
+            Ordering::Less => sessions[index].renew((), out),
+            Ordering::Equal => sessions.push(Sealed::new((), out)),
+            Ordering::Greater => return sessions.clear(),
+        }
         out.emit(*sessions[index].view());
     }
 }
@@ -71,4 +78,22 @@ fn a_restart_finds_the_machine_inside_keyed() {
     let scenario = with_new_ids(Scenario::new("host", Host(1), 1).faults(faults));
     scenario.explore().assert_holds();
     scenario.with_tcp(0).explore().assert_holds();
+}
+
+#[test]
+fn a_result_says_if_machines_may_share_their_entropy() {
+    let faults = Faults { crashes: 1, restarts: 1, ..Faults::NONE };
+    for (input, is_shared) in [(0, false), (1, true), (2, true)] {
+        let scenario = Scenario::new("host", Host(1), 1).client([(To::Any, input)]).faults(faults);
+        let caveats = scenario.explore().facts().caveats.clone();
+        assert_eq!(caveats.contains(&Note::SharedEntropy), is_shared, "{input}");
+
+        let checked = with_new_ids(scenario).explore();
+        if is_shared {
+            let message = panic_message(|| checked.assert_holds());
+            assert!(message.contains(&Note::SharedEntropy.to_string()), "{message}");
+        } else {
+            checked.assert_holds();
+        }
+    }
 }
