@@ -9,6 +9,7 @@ use std::thread::JoinHandle;
 
 use splitbrain_invariants::interrupt::Interrupt;
 
+use crate::check::costs::Costs;
 use crate::check::jobs::Quota;
 use crate::check::turn::{EVALUATION_WORK, counting};
 use crate::simulate::campaign::open::{OpenRound, RoundSource};
@@ -34,10 +35,7 @@ pub(super) struct Share {
     pub(super) source: Arc<RoundSource>,
     pub(super) rounds: Range<u64>,
     pub(super) quota: Quota,
-    /// Whether work is counted in steps. How often a program polls depends on its speed.
-    pub(super) counts_steps: bool,
-    /// The factor by which its steps cost more than those of a model.
-    pub(super) cost: u64,
+    pub(super) costs: Costs,
 }
 
 /// How a round has ended.
@@ -73,9 +71,12 @@ impl Queue {
 
         match result {
             Ok(round) => {
-                let work =
-                    if self.share.counts_steps { round.steps() * EVALUATION_WORK } else { polled };
-                let work = work.max(round.runs() * MIN_RUN_WORK) * self.share.cost;
+                let work = if self.share.costs.counts_steps {
+                    round.steps() * EVALUATION_WORK
+                } else {
+                    polled
+                };
+                let work = work.max(round.runs() * MIN_RUN_WORK) * self.share.costs.machines;
                 let is_last = round.has_failed();
                 Ended { is_last, round: RoundEnd::Finished(Box::new(round)), work }
             }

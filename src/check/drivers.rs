@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use rand_chacha::ChaCha8Rng;
 
+use crate::check::costs::{Costs, History};
 use crate::protocol::Protocol;
 use crate::system::SearchState;
 use crate::system::growth::{Growth, SECTIONS};
@@ -138,8 +139,7 @@ impl Diagnosis {
         let rng = &mut stream(SEED, 0, Purpose::Run);
         for start in starts {
             let Some(growth) = self.repeat(scenario, start.clone(), &driver, rng) else { continue };
-            // No field shows that every step extends the state of a service.
-            self.has_endless_history |= scenario.profile().keeps_history;
+            self.has_endless_history |= Costs::of(scenario).history == History::OfAllSteps;
 
             let growing = growth.growing(scenario);
             if !growing.is_empty() {

@@ -90,9 +90,8 @@ impl Check {
                 }
             }
             Job::Simulate(runs) => self.simulate(runs, observer)?,
-            Job::EndRequiredWorkOfMachines
-                if !self.state.scenario.protocol.usage().has_machine() => {}
-            Job::EndRequiredWork | Job::EndRequiredWorkOfMachines => {
+            Job::EndRequiredWorkIfSlow if !self.state.costs().has_slow_machines() => {}
+            Job::EndRequiredWork | Job::EndRequiredWorkIfSlow => {
                 self.state.is_required_work_done = true;
                 if let Some(sampling) = &mut self.state.sampling {
                     sampling.end_required_work();
@@ -208,7 +207,7 @@ impl Check {
 
     /// Finds what grows in the scenario, unless that is known or its steps are too costly.
     fn ensure_diagnosis(&mut self, observer: &dyn Observer) {
-        if self.state.diagnosis.is_none() && !self.state.schedule.budget.has_costly_steps {
+        if self.state.diagnosis.is_none() && self.state.costs().has_cheap_states {
             let diagnosis =
                 observer.interrupt(Duration::ZERO).run(|| diagnose(&self.state.scenario));
             self.state.diagnosis = Some(diagnosis.unwrap_or_default());

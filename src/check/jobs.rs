@@ -9,16 +9,14 @@ use std::iter::successors;
 
 use crate::catalog::Engine;
 use crate::check::CheckRequest;
+use crate::check::costs::{Costs, RunsAfterProof};
 use crate::check::scheduler::Round;
 use crate::explore::ExploreOptions;
-use crate::protocol::Protocol;
 use crate::simulate::Sampler;
 use crate::system::untyped::AnyScenario;
 
 /// The default budget of each engine, in the units of `Observer::worked`.
 const BUDGET: f64 = 64e6;
-/// How much more a step costs if it runs a program.
-const PROGRAM_COST: f64 = 100.0;
 /// The work of the first lap, unless the budget is small.
 const FIRST_LAP: u64 = 1_000_000;
 /// The number of first laps in the default budget.
@@ -33,12 +31,6 @@ const SHORT_DIVISOR: u64 = 6;
 const WIDER_DIVISOR: u64 = 256;
 /// The budget is divided by this for the simulation that a pass of machines requires.
 const MACHINE_DIVISOR: u64 = 8;
-/// The simulation of a model without a proof gets one more budget for each of these. Most rare bugs of
-/// drafts are found by paced runs and tail runs.
-const ADDED_RUNS: &[Sampler] =
-    &[Sampler::Paced, Sampler::Tail, Sampler::Paced, Sampler::Tail, Sampler::Both];
-/// The same for services and programs, whose steps cost more.
-const ADDED_COSTLY_RUNS: &[Sampler] = &[Sampler::Both];
 /// The minimum number of runs in the default budget. It grows with the budget.
 const MIN_RUNS: f64 = 100.0;
 /// The cap on that minimum. A huge budget for a search must not delay its proof.
@@ -65,8 +57,8 @@ pub(super) enum Job {
     Simulate(Runs),
     /// Ends the work that a pass needs. From here on, a limit on time or memory is only a note.
     EndRequiredWork,
-    /// The same, if the nodes are machines. A real crate may be too slow to use its budget in time.
-    EndRequiredWorkOfMachines,
+    /// The same, if the nodes have turned out to be [slow machines](Costs::has_slow_machines).
+    EndRequiredWorkIfSlow,
 }
 
 /// The runs of a [`Job::Simulate`].
@@ -134,7 +126,7 @@ pub(super) struct Schedule {
 
 impl Schedule {
     pub(super) fn new(scenario: &AnyScenario, request: &CheckRequest) -> Schedule {
-        let budget = Budget::new(scenario, request.budget);
+        let budget = Budget::new(Costs::of(scenario), request.budget);
         let (basis, mut rounds) = match request.engine {
             None => (Basis::AllEngines, all_engines(scenario, request, budget)),
             Some(Engine::Simulate) => (Basis::Simulation, declared_simulation(request, budget)),
@@ -177,22 +169,19 @@ pub(super) struct Budget {
     /// The work of all searches within narrower bounds.
     pub(super) climb: u64,
     pub(super) min_runs: u64,
-    /// Whether steps run programs; see [`PROGRAM_COST`].
-    pub(super) has_costly_steps: bool,
+    costs: Costs,
 }
 
 impl Budget {
-    pub(super) fn new(scenario: &AnyScenario, factor: f64) -> Budget {
-        let has_costly_steps = scenario.protocol.runtime().affordable_states().is_some();
-        let cost = if has_costly_steps { PROGRAM_COST } else { 1.0 };
+    pub(super) fn new(costs: Costs, factor: f64) -> Budget {
         // The upper limit keeps multiples of the work from overflowing.
-        let work = ((BUDGET * factor / cost) as u64).clamp(1, u64::MAX >> 10);
+        let work = ((BUDGET * factor / costs.step as f64) as u64).clamp(1, u64::MAX >> 10);
         Budget {
             work,
             first_lap: (work / FIRST_LAPS).clamp(1, FIRST_LAP),
-            climb: if has_costly_steps { 0 } else { work / 2 },
+            climb: if costs.has_cheap_states { work / 2 } else { 0 },
             min_runs: ((MIN_RUNS * factor).round() as u64).clamp(1, HIGHEST_MINIMUM),
-            has_costly_steps,
+            costs,
         }
     }
 
@@ -206,12 +195,9 @@ impl Budget {
         successors(Some(self.first_lap), next).collect()
     }
 
-    /// Returns the quota of a lap that ends at `work`.
-    ///
-    /// A run may take a whole lap. The work of programs depends on their speed, so only the number
-    /// of steps limits their runs.
+    /// Returns the quota of a lap that ends at `work`. A run may take a whole lap.
     pub(super) fn quota(self, work: u64) -> Quota {
-        let per_run = match self.has_costly_steps {
+        let per_run = match self.costs.counts_steps {
             true => UNLIMITED,
             false => (work.min(self.work) / 2).max(self.first_lap),
         };
@@ -233,27 +219,19 @@ fn search(of: Properties, work: u64) -> Job {
 /// The jobs of [`Scenario::check`](crate::Scenario::check). It has no other scenario to wait for, so
 /// they are all in one round.
 fn all_engines(scenario: &AnyScenario, request: &CheckRequest, budget: Budget) -> Rounds {
-    // With Byzantine nodes, a reduced search takes seconds to start, so the simulation has a lead.
-    let waits = can_sample(scenario, request) && scenario.protocol.byzantine_nodes().is_some();
+    let waits = can_sample(scenario, request) && budget.costs.search_starts_slowly;
     let first_search = if waits { LEAD * budget.first_lap } else { 0 };
 
     // Reductions cost more than they save in a small scenario.
     let mut jobs = vec![Job::SearchBriefly { work: budget.first_lap / 2, may_reduce: false }];
     jobs.push(Job::Simulate(Runs::First(budget.quota(budget.first_lap))));
-    jobs.extend(shared_laps(budget, budget.first_look(), first_search));
+    jobs.extend(shared_laps(budget, budget.first_look(), first_search, None));
     jobs.push(Job::Simulate(Runs::Requested { limit: Some(budget.first_look()) }));
 
     // Work is counted in totals, so these laps do not repeat the work above.
-    let is_enough = |job: &Job| matches!(job, Job::Simulate(Runs::Lap(quota)) if quota.work >= budget.work / MACHINE_DIVISOR);
-    let mut laps = shared_laps(budget, budget.work, first_search);
-    if let Some(index) = laps.iter().position(is_enough)
-        && scenario.is_model()
-        && request.campaign().is_none()
-        && can_sample(scenario, request)
-    {
-        laps.insert(index + 1, Job::EndRequiredWorkOfMachines);
-    }
-    jobs.extend(laps);
+    let samples = can_sample(scenario, request) && request.campaign().is_none();
+    let enough_if_slow = samples.then_some(budget.work / MACHINE_DIVISOR);
+    jobs.extend(shared_laps(budget, budget.work, first_search, enough_if_slow));
     jobs.extend([
         Job::Simulate(Runs::Requested { limit: None }),
         Job::StopSearch,
@@ -264,23 +242,29 @@ fn all_engines(scenario: &AnyScenario, request: &CheckRequest, budget: Budget) -
     }
     jobs.push(Job::EndRequiredWork);
 
-    let samplers = if scenario.is_model() { ADDED_RUNS } else { ADDED_COSTLY_RUNS };
-    jobs.extend(added_work(budget, samplers));
-
-    if !scenario.is_model() {
-        // What the search of a service learns may depend on the order of all calls.
+    jobs.extend(added_work(budget));
+    if !budget.costs.runs_ahead {
         jobs.retain(|job| !matches!(job, Job::Simulate(Runs::Ahead(_))));
     }
     Rounds { advice: jobs, ..Rounds::default() }
 }
 
-/// The laps up to `last`. The searches of each come before the runs of the next.
-fn shared_laps(budget: Budget, last: u64, first_search: u64) -> Vec<Job> {
+/// The laps up to `last`. The searches of each come before the runs of the next. A pass of slow
+/// machines requires only the laps up to `enough_if_slow`.
+fn shared_laps(
+    budget: Budget,
+    last: u64,
+    first_search: u64,
+    mut enough_if_slow: Option<u64>,
+) -> Vec<Job> {
     let laps = budget.laps(last);
     let mut jobs = Vec::new();
     for (index, &lap) in laps.iter().enumerate() {
         let next = laps.get(index + 1).map(|next| budget.quota(*next));
-        jobs.extend(next.filter(|_| index > 0).map(Runs::Ahead).map(Job::Simulate));
+        if index > 0 {
+            jobs.extend(next.map(Runs::Ahead).map(Job::Simulate));
+        }
+
         if lap >= first_search {
             for (of, work) in
                 [(Properties::All, last.min(lap * LEAD)), (Properties::Reducible, lap)]
@@ -289,22 +273,30 @@ fn shared_laps(budget: Budget, last: u64, first_search: u64) -> Vec<Job> {
                 jobs.push(Job::Search { of, work, if_endless });
             }
         }
-        jobs.extend(next.map(Runs::Lap).map(Job::Simulate));
+
+        let Some(next) = next else { continue };
+        jobs.push(Job::Simulate(Runs::Lap(next)));
+        if enough_if_slow.take_if(|enough| next.work >= *enough).is_some() {
+            jobs.push(Job::EndRequiredWorkIfSlow);
+        }
     }
     jobs
 }
 
-/// The minimum of runs, and then a budget for each of `samplers`, beside the postponed searches.
-fn added_work(budget: Budget, samplers: &[Sampler]) -> Vec<Job> {
+/// The minimum of runs, and then the [added runs](Costs::added_runs), beside the postponed searches.
+fn added_work(budget: Budget) -> Vec<Job> {
+    let samplers = budget.costs.added_runs;
     let laps = samplers.len() as u64;
     let total = budget.quota((1 + laps) * budget.work);
-    let minimum = if budget.has_costly_steps {
-        // A search of programs splits no reads, so a proof does not replace any run.
-        let quota = budget.quota(budget.work * PROGRAM_COST as u64);
-        Runs::Minimum { quota, after_proof: quota }
-    } else {
-        let quota = budget.quota(total.work / 2);
-        Runs::Minimum { quota, after_proof: budget.quota(budget.work / 4) }
+    let minimum = match budget.costs.after_proof {
+        RunsAfterProof::All => {
+            let quota = budget.quota(budget.work * budget.costs.step);
+            Runs::Minimum { quota, after_proof: quota }
+        }
+        RunsAfterProof::Any | RunsAfterProof::Timed => {
+            let quota = budget.quota(total.work / 2);
+            Runs::Minimum { quota, after_proof: budget.quota(budget.work / 4) }
+        }
     };
 
     let mut jobs =

@@ -2,8 +2,9 @@
 //! `check-raft`. Each builds a [`CheckRequest`], gives the scheduler its turns, and prints the report.
 //!
 //! - `model` lists the scenarios of a model, and `scheduler` decides which one has the next turn.
-//! - `jobs` converts the request into jobs with budgets, and `engines` gives them to `search` and
-//!   `sampling`. `batch` spreads runs over threads, and `turn` counts work.
+//! - `costs` says what the scenario's steps and states cost. `jobs` converts the request into jobs with
+//!   budgets, and `engines` gives them to `search` and `sampling`. `batch` spreads runs over threads,
+//!   and `turn` counts work.
 //! - `drivers` finds what keeps a search from ending, and `climb` then searches within narrower
 //!   `bounds`. `wider` searches a service beyond the bounds of its scheduler.
 //! - `state` holds the engines and their results. Only `engines` changes it.
@@ -18,6 +19,7 @@ mod batch;
 mod bounds;
 mod climb;
 mod confirmed;
+mod costs;
 mod drivers;
 mod engines;
 mod error;

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::check::batch::{Batch, MAX_STEPS, RoundEnd, Share};
+use crate::check::costs::{Costs, RunsAfterProof};
 use crate::check::jobs::{Budget, Quota};
 use crate::check::notes::EngineNotes;
 use crate::check::report::CheckSize;
@@ -12,8 +13,6 @@ use crate::check::turn::{Ending, Turn};
 use crate::check::{CheckError, CheckRequest};
 use crate::explain::liveness::render_undecided;
 use crate::observer::{LimitReached, Observer, grace_for};
-use crate::protocol::Protocol;
-use crate::protocol::adapters::usage::AdapterUse;
 use crate::report::limitations::simulated_pass_notes;
 use crate::scenario::facts::{Note, UndecidedRun};
 use crate::scenario::verdict::Omission;
@@ -33,21 +32,6 @@ const CHECK_SEEDS: u64 = 1_000_000_001;
 
 /// How much longer the long runs of a transition system are.
 const LONG_RUN_FACTOR: u64 = 10;
-
-/// Returns how much more a step costs than that of a model, given the wrappers that the first search has
-/// met. Without this, the check of a real crate would last until its time limit.
-pub(super) fn step_cost(scenario: &AnyScenario) -> u64 {
-    let usage = scenario.protocol.usage();
-    if !scenario.is_model() {
-        1
-    } else if usage.has(AdapterUse::Sealed) {
-        16
-    } else if usage.has_machine() {
-        4
-    } else {
-        1
-    }
-}
 
 /// The runs that check one set of properties.
 struct Series {
@@ -85,8 +69,9 @@ pub(super) struct Sampling {
     seed: u64,
     threads: usize,
     budget: Budget,
-    /// See [`step_cost`].
-    cost: u64,
+    /// The costs as the first search has found them. They then stay the same, so that no result depends
+    /// on which thread meets a wrapper.
+    costs: Costs,
     /// The runs that other threads have begun for the next job.
     ahead: Option<Batch>,
     /// Why a run was first stopped, if that rules out a pass.
@@ -102,6 +87,8 @@ impl Sampling {
     pub(super) fn new(scenario: &AnyScenario, request: &CheckRequest, budget: Budget) -> Sampling {
         let mut scenario = scenario.clone();
         scenario.storm.repeats = request.repeats_in(&scenario);
+        let costs = Costs::of(&scenario);
+
         let mut safety = scenario.clone();
         safety.retain_invariants(|invariant| invariant.kind() != InvariantKind::Recovers);
         let has_both = (1..scenario.invariants.len()).contains(&safety.invariants.len());
@@ -114,7 +101,7 @@ impl Sampling {
             seed: request.seed.wrapping_sub(1).wrapping_mul(CHECK_SEEDS).wrapping_add(1),
             threads: request.threads.min(max_threads()),
             budget,
-            cost: 1,
+            costs,
             ahead: None,
             stopped: None,
             is_required: true,
@@ -159,7 +146,7 @@ impl Sampling {
             return Ok(());
         }
         self.scenario().validate().map_err(CheckError::InvalidScenario)?;
-        self.cost = step_cost(self.scenario());
+        self.costs = Costs::of(self.scenario());
 
         let measure = || RoundSource::new(self.scenario(), self.seed, MAX_STEPS);
         match observer.interrupt(Duration::ZERO).run(measure) {
@@ -183,12 +170,11 @@ impl Sampling {
         self.ahead = Some(self.batch(observer, self.equal_shares(quota, u64::MAX), self.threads));
     }
 
-    /// Adds a series of long runs to a transition system, unless the user has chosen their length.
-    /// Virtual time means nothing there, and the default allows only a few hundred steps.
+    /// Adds a series of [long runs](Costs::needs_long_runs), unless the user has chosen their length.
     fn add_long_runs(&mut self, observer: &dyn Observer) {
         let [Series { scenario, open: Some(_), .. }] = &self.series[..] else { return };
         let length = |it: &SimulationConfig<AnyProtocol>| (it.stormy, it.healed, it.steps);
-        if scenario.protocol.as_transitions().is_none()
+        if !self.costs.needs_long_runs
             || length(&scenario.storm) != length(&SimulationConfig::default())
             || checks_liveness(scenario)
         {
@@ -227,7 +213,8 @@ impl Sampling {
         is_proved: bool,
     ) {
         // A quick check starts no thread.
-        let threads = if is_proved && !self.budget.has_costly_steps { 1 } else { self.threads };
+        let is_quick = is_proved && self.costs.after_proof != RunsAfterProof::All;
+        let threads = if is_quick { 1 } else { self.threads };
         while self.stopped.is_none()
             && observer.reached_limit().is_none()
             && let missing @ 1.. = self.missing_runs(is_proved)
@@ -258,8 +245,7 @@ impl Sampling {
             source: Arc::clone(&open.source),
             rounds: next_round..next_round.saturating_add(rounds),
             quota: Quota { work: quota.work - work, ..quota },
-            counts_steps: self.budget.has_costly_steps,
-            cost: self.cost,
+            costs: self.costs,
         })
     }
 
@@ -478,10 +464,9 @@ impl Sampling {
         Some(render_undecided(self.scenario(), sample.invariant, &sample.trace, run))
     }
 
-    /// Returns whether the runs that follow a timed run count toward the minimum. The proof of a model
-    /// leaves less to simulation than that of a service or a program.
+    /// Returns whether the runs that follow a timed run count toward the minimum.
     fn counts_every_run(&self, is_proved: bool) -> bool {
-        is_proved && self.scenario().is_model()
+        is_proved && self.costs.after_proof == RunsAfterProof::Any
     }
 
     fn missing_runs(&self, is_proved: bool) -> u64 {

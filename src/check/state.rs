@@ -2,6 +2,7 @@
 
 use crate::check::CheckRequest;
 use crate::check::climb::{Climb, Probe};
+use crate::check::costs::{Costs, History};
 use crate::check::drivers::Diagnosis;
 use crate::check::jobs::Schedule;
 use crate::check::sampling::Sampling;
@@ -9,7 +10,6 @@ use crate::check::search::Search;
 use crate::check::wider::WiderSearch;
 use crate::explore::Exploration;
 use crate::observer::Observer;
-use crate::protocol::adapters::usage::AdapterUse;
 use crate::scenario::verdict::Omission;
 use crate::system::untyped::AnyScenario;
 
@@ -60,6 +60,11 @@ impl CheckState {
         }
     }
 
+    /// Returns the costs, with what the engines have learned of them so far.
+    pub(super) fn costs(&self) -> Costs {
+        Costs::of(&self.scenario)
+    }
+
     pub(super) fn searches(&self) -> impl Iterator<Item = &Search> {
         self.reducible.iter().chain([&self.main])
     }
@@ -106,7 +111,7 @@ impl CheckState {
 
     /// Returns whether a timer or a fault seems to give machines without keys ever more events.
     pub(super) fn has_endless_machines(&self) -> bool {
-        self.scenario.protocol.usage().has(AdapterUse::History)
+        self.costs().history == History::OfMachines
             && self.diagnosis.as_ref().is_some_and(Diagnosis::seems_endless)
             && self.may_be_endless()
     }

@@ -186,7 +186,13 @@ impl<P: Protocol> Scenario<P> {
 
     /// Returns whether the nodes are real programs, which run on a simulated kernel.
     pub(crate) fn runs_programs(&self) -> bool {
-        self.profile().search_states.is_some()
+        self.profile().runs_programs()
+    }
+
+    /// Whether the nodes are neither processes nor bound by the latency of a real network.
+    pub(crate) fn is_model(&self) -> bool {
+        let runtime = self.protocol.runtime();
+        !self.runs_programs() && !runtime.needs_one_thread() && runtime.max_latency().is_none()
     }
 
     /// Returns the policy of the audit, if runs have one.

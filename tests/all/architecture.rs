@@ -194,14 +194,48 @@ fn only_one_file_and_the_file_format_parse_a_reason() {
     let folders = ["src", "cli/src", "async/src", "crates/summary/src", "examples/exercises/src"];
     let mut all = Vec::from_iter(folders.into_iter().flat_map(sources));
 
-    all.retain(|(path, _)| path != "src/scenario/reason_format.rs");
-    let users = |word| with_words(&all, &[word]);
-    assert_eq!(users("MarkedReason"), ["src/counterexample/mod.rs", "src/scenario/failure.rs"]);
-    assert_eq!(users("mark_reason"), ["src/counterexample/format.rs"]);
-    // These two write the reason of a `Violation`.
-    assert_eq!(users("recovery_prefix"), ["src/recovery/lasso.rs"]);
-    assert_eq!(users("FAIRNESS"), ["src/system/behaviour.rs"]);
-    assert_eq!(with_parts(&all, &["file.kind()"]), [""; 0], "use `file.facts(scenario)`");
+    // Each of its fixed words is a constant, and no other file looks for one.
+    let (_, text) = all.remove(all.iter().position(|(path, _)| path == TEXT).expect("it exists"));
+    let constants = &text[..text.find("pub fn").expect("a function")];
+    let words = Vec::from_iter(constants.split('"').skip(1).step_by(2).filter(|it| it.len() > 9));
+    assert!(words.len() > 30, "{words:?}");
+    let searches = ["contains", "starts_with", "ends_with", "strip_prefix", "strip_suffix"];
+    let searches =
+        searches.into_iter().chain(["find", "rfind", "split", "split_once", "rsplit_once"]);
+    for search in searches {
+        let calls =
+            Vec::from_iter(words.iter().map(|word| format!(".{search}(\"{}", word.trim_end())));
+        let calls = Vec::from_iter(calls.iter().map(String::as_str));
+        assert_eq!(with_parts(&all, &calls), [""; 0]);
+
+        // These guess which nodes and values a reason mentions, or look for a known violation's text.
+        let exempt = [
+            ("src/explain/compact/states.rs", "split"),
+            ("src/system/causality.rs", "split"),
+            ("src/scenario/audit.rs", "contains"),
+        ];
+        let mut parsers = with_parts(&all, &[&format!("reason.{search}(")]);
+        parsers.retain(|path| !exempt.contains(&(path, search)));
+        assert_eq!(parsers, [""; 0], "use a method of `Failure`");
+    }
+    let markers = ["[with restarts]", "[with drops]", "[simulation: ", "[signature ", "[text]"];
+    assert_eq!(with_parts(&all, &markers), [""; 0]);
+
+    // Only files are read with their markers: counterexamples, and the checkpoints of a search.
+    let files = [
+        "src/counterexample/mod.rs",
+        "src/explore/packed/large/checkpoint.rs",
+        "src/explore/packed/large/window.rs",
+    ];
+    assert_eq!(with_parts(&all, &["Failure::from_saved"]), files);
+    assert_eq!(with_words(&all, &["with_kind"]), ["src/counterexample/format.rs"]);
+    assert_eq!(with_parts(&all, &["file.kind()"]), [""; 0], "use `file.failure(scenario)`");
+}
+
+#[test]
+fn only_the_costs_of_a_check_ask_what_is_checked() {
+    let kinds = ["is_model", "runs_programs", "profile", "usage", "byzantine_nodes"];
+    assert_eq!(with_words(&sources("src/check"), &kinds), ["src/check/costs.rs"]);
 }
 
 #[test]

@@ -5,6 +5,7 @@ use std::any::type_name;
 use crate::catalog::operations::{rebuild, restore};
 use crate::catalog::{AnyModel, Engine, Error, Request};
 use crate::check::CheckRequest;
+use crate::check::costs::Costs;
 use crate::check::fix::{Engines, FixRequest, Judgement, KeptFile, Observers};
 use crate::counterexample::Counterexample;
 use crate::explain::renderer::{describe_refusal, describe_step};
@@ -142,7 +143,7 @@ impl ReplayReport {
             standing: status,
             result: evidence.verdict().with_node_names(fix.declared),
         };
-        let shown = counterexample.filter(|found| !found.scenario.runs_programs());
+        let shown = counterexample.filter(|found| Costs::of(&found.scenario).has_cheap_states);
         let diagram = shown.map(|found| found.file.diagram(&found.scenario));
         (report, ReplayDetails { diagram, advice, notes })
     }

@@ -6,9 +6,10 @@ use std::time::Duration;
 use splitbrain_invariants::interrupt::Interrupt;
 
 use crate::catalog::Engine;
+use crate::check::costs::Costs;
 use crate::check::jobs::{Budget, Quota};
 use crate::check::report::{Finding, Report};
-use crate::check::sampling::{Sampling, step_cost};
+use crate::check::sampling::Sampling;
 use crate::check::turn::{Ending, Turn};
 use crate::check::warnings::{Pass, Warning, WarningKind, Warnings};
 use crate::check::{CheckRequest, check_scenario};
@@ -179,7 +180,8 @@ impl ShortCheck<'_> {
         if self.request.engine == Some(Engine::Simulate) {
             return Ok(None);
         }
-        let budget = (self.budget(share) / step_cost(scenario) as f64).max(MIN_SEARCH_BUDGET);
+        let budget =
+            (self.budget(share) / Costs::of(scenario).machines as f64).max(MIN_SEARCH_BUDGET);
         self.check(scenario, CheckRequest { simulates: false, ..self.request(budget) }).map(Some)
     }
 
@@ -208,7 +210,7 @@ impl ShortCheck<'_> {
             return Ok(None);
         }
         let request = self.request(self.budget(share));
-        let budget = Budget::new(given.scenario, request.budget);
+        let budget = Budget::new(Costs::of(given.scenario), request.budget);
         let mut sampling = Sampling::new(given.scenario, &request, budget);
 
         let first = sampling.sample_first(&mut self.observer, budget.quota(budget.first_lap));
@@ -229,7 +231,7 @@ impl ShortCheck<'_> {
 
     /// Returns the observer that ends the shrinking of a trace.
     pub(super) fn shrinking(&mut self) -> Turn<'_> {
-        let work = SHRINKING_WORK / step_cost(&self.pass.scenario);
+        let work = SHRINKING_WORK / Costs::of(&self.pass.scenario).machines;
         Turn::new(&mut self.observer, work, Ending::Interrupt)
     }
 }

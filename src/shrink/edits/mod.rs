@@ -36,7 +36,7 @@ const MAX_CHUNKS: usize = 128;
 /// The most steps that are executed without a gain.
 const MAX_PATIENCE: u64 = 200_000;
 /// The cost of a step after which recovery or convergence is checked, in plain steps.
-const RECOVERY_COST: u64 = 50;
+const RECOVERY_CHECK_COST: u64 = 50;
 
 /// Returns whether steps are cheap and repeatable enough for the walk.
 pub(super) fn are_affordable(shrinker: &TraceShrinker<'_>) -> bool {
@@ -143,7 +143,9 @@ impl Walk<'_, '_> {
         let patience = ((steps as u64).pow(3) * self.best as u64 / 3).min(MAX_PATIENCE);
         let invariant = self.shrinker.scenario.find_invariant(&self.shrinker.violation.invariant);
         match invariant.map(|invariant| invariant.kind()) {
-            Some(InvariantKind::Recovers | InvariantKind::Converges) => patience / RECOVERY_COST,
+            Some(InvariantKind::Recovers | InvariantKind::Converges) => {
+                patience / RECOVERY_CHECK_COST
+            }
             _ => patience,
         }
     }

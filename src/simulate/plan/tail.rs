@@ -55,12 +55,6 @@ impl<P: Protocol> Scenario<P> {
         let kinds = self.simulated_faults();
         (kinds.pauses || kinds.slow) && self.is_model()
     }
-
-    /// Whether the nodes are neither processes nor bound by the latency of a real network.
-    pub(crate) fn is_model(&self) -> bool {
-        let runtime = self.protocol.runtime();
-        !self.runs_programs() && !runtime.needs_one_thread() && runtime.max_latency().is_none()
-    }
 }
 
 impl TailRuns {
