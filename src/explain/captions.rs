@@ -2,7 +2,7 @@
 //! and the text "Vote granted".
 
 use crate::explain::highlights::Highlights;
-use crate::explain::markers::{CHOOSING, CLOCK, ROLE, TIMERS};
+use crate::explain::markers::{CHOOSING, CLOCK_FIELD, ROLE, TIMERS, field_at};
 use crate::explain::notation::{Notation, split_outside};
 use crate::explain::rendered::{RenderedStep, RenderedTrace, StepKind};
 use crate::explain::renderer::NodeViews;
@@ -292,6 +292,7 @@ impl Captioner<'_> {
                         }
                         None => format(new),
                     };
+                    let key = field_at(step.kind, key).unwrap_or(key);
                     parts.push(format!("{} {value}", key.replace('_', " ")));
                 }
             }
@@ -330,12 +331,14 @@ impl Captioner<'_> {
         }
         let is_plain = |key: &str| {
             let Highlights { epochs, roles, .. } = self.highlights;
-            let known =
-                [TIMERS, CLOCK].iter().chain(*epochs).chain(*roles).any(|name| *name == key);
-            !known && key.chars().all(|ch| ch.is_alphanumeric() || ch == '_')
+            let known = epochs.iter().chain(*roles).any(|name| *name == key);
+            let is_name = key.chars().all(|ch| ch.is_alphanumeric() || ch == '_');
+            !known && (is_name || key == CLOCK_FIELD)
         };
-        let change = step.changes.iter().filter_map(|line| split_change(line));
-        let change = change.into_iter().find(|(key, _)| is_plain(key));
+        let changes = step.changes.iter().filter_map(|line| split_change(line));
+        let mut fields =
+            changes.filter_map(|(path, diff)| Some((field_at(step.kind, path)?, diff)));
+        let change = fields.find(|(key, _)| is_plain(key));
         change.map_or(String::new(), |(key, diff)| {
             let new = diff.rsplit(ARROW).next().unwrap_or(diff);
             let key = if step.kind == StepKind::Start || key == WHOLE_STATE { "" } else { key };

@@ -3,14 +3,14 @@
 //! A description that panics must not hide a counterexample, so the `Debug` output takes its place.
 //! The `play` page reports the panic of a view.
 
-use crate::explain::markers::{CLOCK, ROLE, TIMERS};
+use crate::explain::markers::{ROLE, as_fields};
 use crate::explain::notation::abbreviate;
 use crate::explain::rendered::{RenderedStep, StepKind};
 use crate::protocol::node::try_user_code;
 use crate::protocol::state_view::ViewValue;
 use crate::protocol::{Label, NodeId, Protocol, StateView};
 use crate::system::untyped::{AnyAct, AnyNode, AnyScenario, Value};
-use crate::util::changes::{ARROW, field_changes, split_change};
+use crate::util::changes::{ARROW, field_changes};
 use crate::util::shape::{Shape, simplified_debug};
 
 /// The name of a described state without a role. Diagrams leave it out.
@@ -30,7 +30,8 @@ pub(crate) enum Wording<'a> {
 /// The values of a step that the protocol may describe.
 pub(super) struct StepValues<'a> {
     pub(super) act: &'a AnyAct,
-    /// The views of the step's node before and after it.
+    /// The step's node before and after it, and their views.
+    pub(super) nodes: (&'a AnyNode, &'a AnyNode),
     pub(super) views: Option<(&'a StateView, &'a StateView)>,
     pub(super) sends: &'a [(NodeId, Value)],
     pub(super) events: &'a [Value],
@@ -124,17 +125,19 @@ impl Wording<'_> {
             sent.message = self.message(scenario, message);
         }
 
-        let is_of_state = |line: &String| !matches!(split_change(line), Some((CLOCK | TIMERS, _)));
-        let mut changes = step.changes.clone();
-        if let Some((before, after)) = values.views {
-            changes.retain(|line| !is_of_state(line));
-            changes.splice(..0, view_changes(before, after, step.kind, width));
-        }
+        // The changes to the node's clock and timers follow those to its state.
+        let (old, new) = values.nodes;
+        let of_node = usize::from(old.clock != new.clock) + usize::from(step.changes_timers());
+        let (of_state, of_node) = step.changes.split_at(step.changes.len().saturating_sub(of_node));
+        let of_state = match values.views {
+            Some((before, after)) => as_fields(view_changes(before, after, step.kind, width), new),
+            None => of_state.to_vec(),
+        };
         let events = self.events(scenario, values.events);
 
         // A step must not seem to have no effect because the description leaves all of it out.
-        if changes.iter().any(is_of_state) || !events.is_empty() || !step.sends.is_empty() {
-            (step.changes, step.events) = (changes, events);
+        if !of_state.is_empty() || !events.is_empty() || !step.sends.is_empty() {
+            (step.changes, step.events) = ([&of_state, of_node].concat(), events);
         }
     }
 

@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use crate::explain::markers::{CLOCK, TIMERS};
+use crate::explain::markers::TIMERS;
 use crate::explain::notation::{Notation, abbreviate, push_unique, split_outside};
 use crate::explain::rendered::{RenderedStep, RenderedTrace, StepKind};
 use crate::protocol::NodeId;
@@ -196,12 +196,20 @@ fn net_changes(steps: &[RenderedStep], nodes: &[String], with_paths: bool) -> Ve
     // Each difference, with the nodes that have it.
     let mut differences: Vec<(String, Vec<&str>)> = Vec::new();
     for (node, name) in nodes.iter().enumerate() {
-        let lines = steps.iter().filter(|step| step.node == node).flat_map(|step| &step.changes);
-        let changes = Vec::from_iter(lines.filter_map(|line| split_outside(line, ": ")));
-        let mut paths = Vec::new();
-        changes.iter().for_each(|(path, _)| push_unique(&mut paths, *path));
-        for path in paths {
-            let Some(diff) = net_change(path, &changes) else { continue };
+        // The node's clock is no part of its state, even if a field has the same name.
+        let (mut paths, mut of_state, mut of_clock) = (Vec::new(), Vec::new(), Vec::new());
+        for step in steps.iter().filter(|step| step.node == node) {
+            let is_tick = step.kind == StepKind::Tick;
+            let changes = step.changes.iter().filter_map(|line| split_outside(line, ": "));
+            for change @ (path, _) in changes.filter(|(path, _)| *path != TIMERS) {
+                push_unique(&mut paths, (path, is_tick));
+                if is_tick { of_clock.push(change) } else { of_state.push(change) }
+            }
+        }
+
+        for (path, is_tick) in paths {
+            let changes = if is_tick { &of_clock } else { &of_state };
+            let Some(diff) = net_change(path, changes) else { continue };
             let text = if with_paths { format!("{path} {diff}") } else { diff };
             match differences.iter_mut().find(|(known, _)| *known == text) {
                 Some((_, names)) => names.push(name),
@@ -222,19 +230,14 @@ fn net_change(path: &str, changes: &[(&str, &str)]) -> Option<String> {
     let is_within = |inner: &str, outer: &str| {
         inner.strip_prefix(outer).is_some_and(|rest| rest.starts_with(['.', '[']))
     };
-    if path == TIMERS || changes.iter().any(|(other, _)| is_within(path, other)) {
+    if changes.iter().any(|(other, _)| is_within(path, other)) {
         return None;
     }
     // This is either the whole state or a field of that name, so it may enclose any field.
     let may_be_whole =
         changes.iter().any(|(path, diff)| *path == WHOLE_STATE && diff.contains(['{', '(', '[']));
     let is_own = |other: &str| other == path || is_within(other, path);
-    let may_overlap = |pair: [&str; 2]| {
-        may_be_whole
-            && pair.contains(&WHOLE_STATE)
-            && !pair.contains(&TIMERS)
-            && !pair.contains(&CLOCK)
-    };
+    let may_overlap = |pair: [&str; 2]| may_be_whole && pair.contains(&WHOLE_STATE);
     let mut related =
         changes.iter().filter(|(other, _)| is_own(other) || may_overlap([path, other]));
     // The values around the steps are known only if the first and the last change replace them.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use crate::explain::connections::{is_discarded, lost_connection, subject_on_connection};
 use crate::explain::described::{StepValues, Wording};
 use crate::explain::liveness::Unrecovered;
-use crate::explain::markers::{CHOOSING, CLOCK, TIMERS};
+use crate::explain::markers::{CHOOSING, CLOCK, TIMERS, as_fields};
 use crate::explain::rendered::{Ending, RenderedStep, RenderedTrace, Sent, StepKind};
 use crate::explain::step_words::at_node;
 use crate::protocol::{Links, NodeId, Protocol, StateView};
@@ -506,6 +506,7 @@ impl<'a> Renderer<'a> {
         let values = StepValues {
             act: &displayed_act(scenario, &step.act),
             views: old.as_ref().zip(new.as_ref()),
+            nodes: (before, &self.state.world.nodes[at]),
             sends: &out.sends,
             // A handler that panics emits nothing.
             events: &out.events[..rendered.events.len()],
@@ -616,7 +617,7 @@ pub(super) fn node_changes(
         Vec::new()
     } else {
         let old = state.take().unwrap_or_else(|| printout(cache, &before.state));
-        old.changes_within(state.insert(printout(cache, &after.state)), width)
+        as_fields(old.changes_within(state.insert(printout(cache, &after.state)), width), after)
     };
     found.extend(timer_changes(scenario, before, after, fired));
     found

@@ -537,9 +537,10 @@ mod tests {
 
     #[test]
     fn the_page_has_the_markers_of_the_renderer() {
-        use crate::explain::markers::{CHOOSING, CLOCK, TIMERS};
+        use crate::explain::markers::{CHOOSING, TIMERS, TIMERS_FIELD};
         use crate::util::changes::ARROW;
-        for marker in [format!("({CHOOSING} "), format!("{TIMERS}|{CLOCK}"), format!("'{ARROW}'")] {
+        let quoted = [TIMERS, TIMERS_FIELD, ARROW].map(|marker| format!("'{marker}'"));
+        for marker in quoted.into_iter().chain([format!("({CHOOSING} ")]) {
             assert!(PAGE.contains(&marker), "{marker}");
         }
     }

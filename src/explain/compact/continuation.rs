@@ -84,8 +84,13 @@ pub(super) fn append_continuation(
         let [old, new] =
             [&handled.before, &handled.after].map(|node| wording.view(scenario, step.node, node));
         let views = old.as_ref().zip(new.as_ref());
-        let values =
-            StepValues { act: &act, views, sends: &handled.sends, events: &handled.events };
+        let values = StepValues {
+            act: &act,
+            views,
+            nodes: (&handled.before, &handled.after),
+            sends: &handled.sends,
+            events: &handled.events,
+        };
         wording.rewrite(scenario, &mut step, &values, MAX_VALUE_LEN);
         name_clients(scenario, &mut step);
 

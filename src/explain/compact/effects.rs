@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::page::SHORT_TRACE;
 use super::states::is_recovery;
 use super::{CompactDiagram, parse_with_names};
-use crate::explain::markers::{CHOOSING, ROLE, TIMERS};
+use crate::explain::markers::{CHOOSING, CLOCK_FIELD, ROLE, TIMERS, TIMERS_FIELD};
 use crate::explain::notation::{Notation, name_of, split_outside};
 use crate::explain::rendered::{Ending, RenderedStep, Sent, StepKind};
 use crate::explain::step_words::list_receivers;
@@ -317,7 +317,7 @@ impl<'a> Describer<'a> {
         let variant = diff.rsplit(ARROW).next().and_then(|new| new.split(['(', ' ']).next());
         let variant = variant.filter(|name| !["Some", "None"].contains(name)).unwrap_or_default();
         let is_announced = new.len() > 5 && step.events.iter().any(|event| event.contains(&new));
-        let is_nested = short.contains('.');
+        let is_nested = short.contains('.') && ![TIMERS_FIELD, CLOCK_FIELD].contains(&path);
         let rank = if path == TIMERS {
             self.routine()
         } else if restarts
@@ -411,6 +411,10 @@ impl<'a> Describer<'a> {
     /// Removes leading fields from a long path, as far as no other path ends in the same way.
     #[inline]
     fn shorten<'p>(&self, whole: &'p str) -> &'p str {
+        if whole == TIMERS_FIELD && !self.paths.contains_key(TIMERS) {
+            return TIMERS;
+        }
+
         let mut path = whole;
         while let Some((head, rest)) = path.split_once('.').filter(|(head, _)| !head.contains('['))
         {

@@ -2,7 +2,7 @@
 // Draws a cluster that runs by itself: its buttons, its faults, and a diagram in which routine steps share a row.
 
 /* global $, esc, patch, at, now:writable, view:writable, frames:writable, live, isRunning, isPlanned, isWhy, recording, expanded,
-   isWaiting, nextRequest, paint, draw, icon, brief, change, stepRow, bandsAfter, violationBand */
+   isWaiting, nextRequest, paint, draw, icon, brief, fieldChanges, stepRow, bandsAfter, violationBand */
 /* exported classify, paintLive, paintPlayer, liveDiagram, actionButtons, nodeConditions, now */
 
 // The rows that are drawn at once, and the steps that an expanded fold shows.
@@ -19,7 +19,7 @@ function classify(step) {
   step.isEvent = step.isViolation || before.is !== after.is || before.leads !== after.leads || before.up !== after.up;
   step.calmSince = step.isEvent || step.kind === 'input' ? k : Math.max(previous?.calmSince ?? 0, changedAt);
 
-  const fields = step.changes.map(it => change(it)[0]).filter(it => !['timers', 'clock'].includes(it));
+  const fields = fieldChanges(step).map(([key]) => key);
   const isInert = !fields.length && !step.events.length;
   step.pattern = [step.node, step.from, step.kind, step.sends.length, step.events, `${step.subject} ${fields}`.replace(/\b\d+/g, '')].join();
   const summary = node => JSON.stringify([node.epoch, node.custom.logs]);

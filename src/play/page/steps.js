@@ -15,6 +15,9 @@ const isIdle = step => step.kind === 'deliver' && !step.changes.length && !step.
 
 // `voted_for: None → Some(n0)`: what changed, and how.
 const change = line => /^([^:]*): (.*)$/s.exec(line)?.slice(1) ?? ['', line];
+// Returns the changes to the fields of a node's state, as opposed to its timers and its clock.
+const fieldChanges = step => step.kind === 'tick' ? [] : step.changes.map(change)
+  .filter(([key]) => key !== 'timers').map(([key, how]) => [key === 'state.timers' ? 'timers' : key, how]);
 
 // Summarizes a step as HTML: the node's new role, the end of its log, its first event, or a changed field.
 function gist(step, before, after) {
@@ -32,7 +35,7 @@ function gist(step, before, after) {
     return `${name} ${entries.length > 4 ? '… ' : ''}${entries.slice(-4).map(entry => cell(log, entry)).join(' ')}`;
   }
   if (after.custom.is_description) {
-    const values = step.changes.map(change).filter(([key]) => !['timers', after.epoch?.name].includes(key));
+    const values = (step.kind === 'tick' ? step.changes.map(change) : fieldChanges(step)).filter(([key]) => key !== after.epoch?.name);
     const [first, second] = [...step.events.map(plain), ...values.map(([key, how]) => `${key}: ${short(how.split(' → ').at(-1), 30)}`)];
     return esc(second && first.length + second.length < 32 ? `${first}; ${second}` : first ?? '');
   }
@@ -40,12 +43,12 @@ function gist(step, before, after) {
     const text = plain(step.events[0]);
     return esc(text.length < 28 ? text : parse(text).name);
   }
-  const changed = step.changes.map(change).find(([key]) => /^(?!timers|clock)\w+$/.test(key) && after.epoch?.name !== key);
+  const changed = fieldChanges(step).find(([key]) => /^(state\.clock|\w+)$/.test(key) && after.epoch?.name !== key);
   return changed ? esc(`${changed[0]}: ${short(changed[1].split(' → ').at(-1), 20)}`) : '';
 }
 // Summarizes what a restart has changed in the node's state.
 function forgotten(step) {
-  const changes = step.changes.map(change).filter(([key]) => !['timers', 'clock'].includes(key));
+  const changes = fieldChanges(step);
   const shown = changes.slice(0, 2).map(([key, how]) => (key && key + ': ') + plain(how).split(' → ').map(it => short(it, 20)).join(' → '));
   return esc(shown.join('; ') + (changes.length > 2 ? ` (+${changes.length - 2})` : ''));
 }
