@@ -40,7 +40,7 @@ pub struct Violation {
 /// A property that must hold; see [`Scenario::invariant`](crate::Scenario::invariant).
 ///
 /// Every constructor takes a short name, a one-sentence description for reports, and a function
-/// that returns [`InvariantResult`]: `Ok(())`, or [`violated`] with the reason. Use the first constructor in
+/// that returns [`InvariantResult`]: `Ok(())`, or [`violated`](crate::violated) with the reason. Use the first constructor in
 /// this list that can express the property:
 ///
 /// - [`node`](Invariant::node): safety of each node on its own.
