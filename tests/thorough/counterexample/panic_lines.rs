@@ -67,7 +67,9 @@ fn site(line: u32) -> String {
 /// Asserts that a check reports the panic of a line besides those that are known.
 fn assert_reports<P: Saved>(checked: &Checked<P>, line: u32) {
     let message = panic_message(|| checked.assert_no_violation_except_known());
-    assert!(message.contains(&format!("{};", site(line))), "{message}");
+    // What follows the line depends on `RUST_BACKTRACE`.
+    let sites = [";", "\n"].map(|end| site(line) + end);
+    assert!(sites.iter().any(|site| message.contains(site)), "{message}");
 }
 
 fn check<P: Saved>(scenario: &Scenario<P>, invariant: &str, known: &[String]) -> Checked<P> {
