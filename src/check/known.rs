@@ -18,6 +18,11 @@ pub(crate) struct Occurrences {
 }
 
 impl CheckState {
+    /// Returns the properties of which a known violation has occurred.
+    pub(super) fn known_to_fail(&self) -> Vec<String> {
+        self.known_occurrences().into_iter().filter_map(|it| Some(it.first?.invariant)).collect()
+    }
+
     pub(super) fn known_occurrences(&self) -> Vec<Occurrences> {
         let searches = self.searches().chain(self.climb.iter().flat_map(Climb::searches));
         let searches = searches.chain(self.wider.iter().map(|wider| &wider.search));

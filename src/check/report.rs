@@ -373,10 +373,8 @@ impl CheckState {
     }
 
     pub(super) fn property_notes(&self) -> Vec<Note> {
-        let mut properties = self.properties();
-        for known in self.known_occurrences().into_iter().filter_map(|known| known.first) {
-            properties.retain(|(name, _)| *name != known.invariant);
-        }
+        let (mut properties, failed) = (self.properties(), self.known_to_fail());
+        properties.retain(|(name, _)| !failed.iter().any(|it| it == name));
         properties.iter().map(describe_property).map(Note::Other).collect()
     }
 

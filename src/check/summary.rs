@@ -58,7 +58,7 @@ impl CheckState {
             let subject = match (&proved[..], self.scenario.protocol.set_aside()) {
                 ([], []) => "no panic".to_string(),
                 ([], _) => "no panic, apart from known violations,".to_string(),
-                _ => quote(&proved),
+                _ => self.quote(&proved),
             };
             return vec![format!(
                 "{subject} within the scenario's bounds\nsearched {}",
@@ -68,7 +68,7 @@ impl CheckState {
 
         let mut lines = Vec::new();
         if !proved.is_empty() {
-            lines.push(format!("{} within the scenario's bounds", quote(&proved)));
+            lines.push(format!("{} within the scenario's bounds", self.quote(&proved)));
         }
 
         let open = self.scenario.invariants.iter().filter(|one| !proved.contains(&one.name));
@@ -82,7 +82,7 @@ impl CheckState {
                 let names = Vec::from_iter(within.map(|one| one.name));
                 if !names.is_empty() {
                     let bounds = climb.describe(probe);
-                    lines.push(format!("{} within narrower bounds: {bounds}", quote(&names)));
+                    lines.push(format!("{} within narrower bounds: {bounds}", self.quote(&names)));
                 }
             }
         }
@@ -112,7 +112,7 @@ impl CheckState {
         let line = |(depth, names): (u32, Vec<&str>)| {
             format!(
                 "{} in every schedule of up to {}{after}",
-                quote(&names),
+                self.quote(&names),
                 pluralize(depth, "step")
             )
         };
@@ -125,12 +125,12 @@ impl CheckState {
         let (partly, their_runs) = sampling.partly_sampled().unwrap_or_default();
         let mut names = self.names_with(PropertyStatus::Sampled);
         names.retain(|name| !partly.contains(name));
-        let subject = if names.is_empty() { String::new() } else { quote(&names) + " in " };
+        let subject = if names.is_empty() { String::new() } else { self.quote(&names) + " in " };
         let runs = sampling.covered().describe_runs();
 
         let mut lines = vec![format!("{subject}{runs} (seed {})", self.request.seed)];
         if !partly.is_empty() {
-            lines.push(format!("{} in {their_runs} of these runs", quote(&partly)));
+            lines.push(format!("{} in {their_runs} of these runs", self.quote(&partly)));
         }
         lines.push(format!("with {}", sampling.faults().describe()));
         if self.scenario.has_random_inputs() {
@@ -141,8 +141,18 @@ impl CheckState {
         }
         vec![lines.join("\n")]
     }
-}
 
-fn quote(names: &[&str]) -> String {
-    quote_all(names.iter().copied())
+    /// Lists the properties that a line makes a claim about.
+    fn quote(&self, names: &[&str]) -> String {
+        let known = self.known_to_fail();
+        let has_failed = |name: &&str| known.iter().any(|it| it == name);
+        let (failed, others): (Vec<&str>, Vec<&str>) = names.iter().copied().partition(has_failed);
+
+        let except = format!("apart from known violations, {}", quote_all(failed.iter().copied()));
+        match (&others[..], &failed[..]) {
+            (_, []) => quote_all(others.iter().copied()),
+            ([], _) => except,
+            _ => format!("{} and, {except}", quote_all(others.iter().copied())),
+        }
+    }
 }

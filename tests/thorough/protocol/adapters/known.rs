@@ -3,7 +3,8 @@
 use splitbrain::settings::TimerBound;
 use splitbrain::testing::{CheckOptions, Checked};
 use splitbrain::{Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, Units, data, violated};
-use test_support::golden::{first_clause, panic_message, pin, pin_panic};
+use test_support::child::in_child;
+use test_support::golden::{first_clause, line_with, panic_message, pin, pin_panic};
 
 /// Counts timeouts. The first may panic, or make the count negative.
 #[data(Saved)]
@@ -78,6 +79,21 @@ fn a_known_violation_passes_only_the_assertions_that_name_it() {
             assert!(panic_message(|| assertion(&checked)).contains("too early"));
         }
     }
+}
+
+#[test]
+fn a_property_with_a_known_violation_is_not_called_proved_or_sampled() {
+    let work = || {
+        for scenario in [bounded(i32::MAX), counter(i32::MAX)] {
+            let checked = scenario.check_using(&both());
+            assert_eq!(checked.facts().properties, []);
+            checked.assert_no_violation_except_known();
+        }
+    };
+    let Some((code, printed)) = in_child(&[("RUST_TEST_NOCAPTURE", "1")], work) else { return };
+    assert_eq!(code, Some(0), "{printed}");
+    line_with(&printed, "proved:   apart from known violations, `range` within");
+    line_with(&printed, "sampled:  apart from known violations, `range` in");
 }
 
 #[test]
