@@ -67,14 +67,17 @@ impl Header {
 
 fn parse_at<'a, T: Deserialize<'a>>(text: &'a str, file_name: &str) -> Result<T, FileError> {
     serde_json::from_str(text).map_err(|error| {
-        let (line, column) = (error.line(), error.column());
-        FileError::Malformed {
-            place: file_name.to_string(),
-            line,
-            column,
-            what: what_is_wrong(&error),
-        }
+        let (line, column, what) = match merge_conflict(text) {
+            Some(line) => (line, 1, "an unresolved merge conflict starts here".to_string()),
+            None => (error.line(), error.column(), what_is_wrong(&error)),
+        };
+        FileError::Malformed { place: file_name.to_string(), line, column, what }
     })
+}
+
+/// Returns the number of the line at which Git has marked a conflict. No line of JSON starts so.
+fn merge_conflict(text: &str) -> Option<usize> {
+    text.lines().position(|line| line.starts_with("<<<<<<<")).map(|index| index + 1)
 }
 
 /// The fields of a file. `C` is the protocol's configuration, and `S` a step.

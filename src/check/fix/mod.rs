@@ -75,7 +75,7 @@ pub(crate) trait Observers {
 }
 
 impl FixRequest<'_> {
-    /// Judges the files in order. The work ends at the first that does not pass.
+    /// Judges each file. The default checks run only while all files pass.
     #[inline]
     pub(crate) fn check(
         &self,
@@ -92,17 +92,14 @@ impl FixRequest<'_> {
         let mut judgements = Vec::new();
         for (index, kept) in files.iter().enumerate() {
             judgements.push(check_file(self, kept, observers.for_file(index)));
-            if !judgements[index].passes() {
-                return judgements;
-            }
         }
 
         for check in self.default_checks(files) {
-            if let Err(error) = self.check_by_default(&check, files, &mut judgements, observers) {
-                judgements[check.files[0]].refuse(format!("the default check cannot run: {error}"));
-            }
             if !judgements.iter().all(Judgement::passes) {
                 break;
+            }
+            if let Err(error) = self.check_by_default(&check, files, &mut judgements, observers) {
+                judgements[check.files[0]].refuse(format!("the default check cannot run: {error}"));
             }
         }
         judgements

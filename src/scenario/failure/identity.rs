@@ -71,7 +71,8 @@ fn node_names<P: Protocol>(scenario: &Scenario<P>) -> Vec<String> {
 /// bracketed text is removed.
 ///
 /// An invariant describes its failures only in free text, so this stands in for the format string
-/// that produced the reason. Compare only reasons of the running build, never a saved one.
+/// that produced the reason. A saved reason may have been reworded since, so a difference from one
+/// does not show that the bugs differ.
 fn without_values(reason: &str, names: &[String]) -> String {
     let is_separator = |ch: char| !ch.is_alphanumeric() && ch != '_';
     let is_node =

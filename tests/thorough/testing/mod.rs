@@ -3,6 +3,7 @@
 mod assertions;
 mod early_timeouts;
 mod edits;
+mod folder;
 mod regressions;
 pub mod ring;
 mod setters;

@@ -1,0 +1,119 @@
+//! Judges whether the violations of regression files are gone.
+
+use crate::check::fix::{Engines, FixRequest, Judgement, KeptFile};
+use crate::report::limitations::scenario_notes;
+use crate::report::{ProofAdvice, Recheck};
+use crate::scenario::verdict::Verdict;
+use crate::shrink::FixStatus;
+use crate::system::Replayed;
+use crate::system::untyped::AnyScenario;
+use crate::testing::progress::print_uncaptured;
+use crate::testing::regression::folder::{Objection, SavedFile, TestObservers};
+use crate::util::words::pluralize;
+
+/// Checks each file in its scenario.
+#[inline]
+pub(super) fn objections(
+    files: &[SavedFile<'_>],
+    scenarios: &[AnyScenario],
+    timer_type: &'static str,
+    effort: Recheck,
+) -> Vec<Objection> {
+    let engines = Engines::Both;
+    let fix = |declared| FixRequest { declared, timer_type, effort, engines, claims_repair: true };
+    scenarios.iter().flat_map(|declared| check_fix(&fix(declared), files)).collect()
+}
+
+/// Checks the files of one scenario. If all pass, prints what was covered.
+#[inline]
+fn check_fix(fix: &FixRequest<'_>, all: &[SavedFile<'_>]) -> Vec<Objection> {
+    let (mut files, mut kept, mut objections) = (Vec::new(), Vec::new(), Vec::new());
+    for saved in all.iter().filter(|it| std::ptr::eq(it.declared, fix.declared)) {
+        match KeptFile::after_fix(&saved.file, saved.declared, &saved.name) {
+            Ok(file) => {
+                files.push(saved);
+                kept.push(file);
+            }
+            Err(error) => objections.push(Objection { text: error.to_string(), failure: None }),
+        }
+    }
+
+    let judgements = fix.check(&kept, &mut TestObservers::new(&files));
+    let results = files.iter().zip(&kept).zip(judgements);
+    let (passed, failed): (Vec<_>, Vec<_>) = results.partition(|(_, it)| it.passes());
+    objections.extend(failed.into_iter().map(|((saved, kept), it)| objection(saved, kept, it)));
+
+    if objections.is_empty() && !passed.is_empty() {
+        passed.iter().for_each(|((saved, kept), judgement)| print_pass(saved, kept, judgement));
+        print_assumptions(fix.declared);
+    }
+    objections
+}
+
+fn print_pass(
+    SavedFile { name, file, .. }: &SavedFile<'_>,
+    kept: &KeptFile,
+    judgement: &Judgement,
+) {
+    let is_sample = matches!(judgement.status, Some(FixStatus::FixedAsDrawn { .. }));
+    let caveat = if is_sample { "; this is a sample, not a proof" } else { "" };
+    eprintln!("{name}: no violation, checked {}{caveat}", judgement.evidence.covered);
+    if kept.file.links != file.links {
+        eprintln!("note: the links differ from the file's, and may be the only fix");
+    }
+    judgement.notes.iter().for_each(|note| print_uncaptured(&format!("{name}: {note}\n")));
+}
+
+/// A file does not record every assumption, so a narrower one may be the only fix.
+fn print_assumptions(declared: &AnyScenario) {
+    eprintln!("scenario `{}`: {}", declared.name, declared.in_words().join("; "));
+    scenario_notes(declared).iter().for_each(|note| eprintln!("note: {note}"));
+}
+
+#[inline]
+fn objection(saved: &SavedFile<'_>, kept: &KeptFile, judgement: Judgement) -> Objection {
+    let (KeptFile { file, restored }, declared) = (kept, saved.declared);
+    let Judgement { replay, evidence, mut counterexample, advice, mut notes, .. } = judgement;
+    let why = match (replay, evidence.verdict().with_node_names(declared)) {
+        (Replayed::Fails { steps, failure }, Verdict::Violated { invariant, reason }) => {
+            counterexample = saved.finish(file.ending_at(steps, &failure), restored);
+            format!("still violates `{invariant}` after step {}: {reason}", file.step_number(steps))
+        }
+        (_, Verdict::Violated { invariant, reason }) => {
+            format!("no longer replays, but another run still violates `{invariant}`: {reason}")
+        }
+        (_, verdict @ Verdict::Vacuous { .. }) => {
+            format!("{verdict}; checked {}", evidence.covered)
+        }
+        (_, verdict) => verdict.to_string(),
+    };
+
+    if counterexample.is_some() && file.nodes > declared.nodes {
+        notes.push(format!(
+            "the file has {}, and a scenario with {} is no fix; if that cluster is no longer \
+             supported, remove the file",
+            pluralize(file.nodes, "node"),
+            declared.nodes
+        ));
+    }
+    if counterexample.is_some() && file.links != declared.links {
+        let note = "the file keeps its own links, because fewer lost or duplicated messages are no \
+                    fix; if those faults can no longer happen, remove the file";
+        notes.push(note.to_string());
+    }
+
+    let mut text = format!("{}: {why}", saved.name);
+    text.extend(notes.iter().map(|note| format!("\nnote: {note}")));
+    if let Some(ProofAdvice { more_states, bounds }) = advice {
+        text += "\nTo accept a sample, call `assert_fixed_with(folder, scenarios, \
+                 Recheck::default().accept_sample())` from `splitbrain::testing`.";
+        if more_states {
+            text += "\nA higher limit (`Recheck::states`) may give a proof.";
+        }
+        if !bounds.is_empty() {
+            text += "\nFor a proof within narrower bounds, pass a copy of the scenario with:\n    ";
+            text += &bounds.join("\n    ");
+        }
+    }
+    Objection { text, failure: counterexample }
+}

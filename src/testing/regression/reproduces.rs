@@ -1,0 +1,96 @@
+//! Judges whether regression files still fail as recorded.
+
+use crate::explain::renderer::{describe_refusal, describe_step};
+use crate::system::Replayed;
+use crate::system::untyped::AnyScenario;
+use crate::testing::regression::folder::{Objection, SavedFile};
+use crate::testing::regression::refresh::{self, REFRESH_ENV_VAR, is_reworded};
+
+/// Replays each file, and refreshes it if that is requested.
+#[inline]
+pub(super) fn objections(files: &[SavedFile<'_>], timer_type: &'static str) -> Vec<Objection> {
+    files.iter().filter_map(|saved| reproduces(saved, timer_type).err().map(|it| *it)).collect()
+}
+
+#[inline]
+fn reproduces(saved: &SavedFile<'_>, timer_type: &'static str) -> Result<(), Box<Objection>> {
+    let SavedFile { name, file, .. } = saved;
+    let without_trace = |text| Box::new(Objection { text, failure: None });
+    let scenario = &file.restore(saved.declared.clone());
+    file.validate(scenario, name).map_err(|error| without_trace(error.to_string()))?;
+
+    let replay = file.replayed(scenario);
+    let Some(change) = describe_change(saved, scenario, &replay) else {
+        if matches!(&replay, Replayed::Fails { failure, .. } if failure.is_panic())
+            && let Some(site) = file.panic_site(scenario)
+        {
+            eprintln!("{name}: {site}");
+        }
+        return match refresh::is_requested() {
+            true => refresh::update_values(saved, scenario).map_err(without_trace),
+            false => Ok(()),
+        };
+    };
+
+    let advice = if file.breaks_nothing() {
+        String::new()
+    } else if refresh::is_requested() {
+        let Err(why) = refresh::update_failure(saved, scenario, &replay, timer_type) else {
+            return Ok(());
+        };
+        format!("\nThe file is not refreshed: {why}")
+    } else if is_reworded(file, scenario, &replay) {
+        format!(
+            "\nIf you have only reworded the reason, run the test once with {REFRESH_ENV_VAR}=1."
+        )
+    } else {
+        format!("\nTo find its violation again, run the test once with {REFRESH_ENV_VAR}=1.")
+    };
+
+    let mut text = format!("{name}: {change}{advice}");
+    if saved.is_outdated {
+        text += "\nnote: the file's configuration is outdated, and the scenario has supplied parts of it";
+    }
+    let failure = match replay {
+        Replayed::Fails { steps, failure } => {
+            saved.finish(file.ending_at(steps, &failure), scenario)
+        }
+        Replayed::RanToEnd | Replayed::Diverges(_) => None,
+    };
+    Err(Box::new(Objection { text, failure }))
+}
+
+/// Says how a replay differs from its file, if it does.
+fn describe_change(
+    SavedFile { file, .. }: &SavedFile<'_>,
+    scenario: &AnyScenario,
+    replay: &Replayed,
+) -> Option<String> {
+    let if_fixed = "If the bug is fixed, use `assert_fixed`.";
+    Some(match replay {
+        Replayed::Fails { steps, failure } if file.has_recorded(*steps, failure) => return None,
+        Replayed::RanToEnd if file.breaks_nothing() => return None,
+        Replayed::Fails { steps, failure } => format!(
+            "violates `{}` after step {}: {}\nrecorded: after step {}: {}",
+            failure.invariant,
+            file.step_number(*steps),
+            failure.describe(scenario),
+            file.steps_taken(),
+            file.describe(scenario),
+        ),
+        Replayed::RanToEnd if file.run.is_some() => format!(
+            "the run now reaches `{}`, perhaps because its random choices have changed\n{if_fixed}",
+            file.invariant
+        ),
+        Replayed::RanToEnd => format!("`{}` is no longer violated\n{if_fixed}", file.invariant),
+        Replayed::Diverges(divergence) if file.run.is_some() => {
+            format!("the run ends differently: {}", divergence.why)
+        }
+        Replayed::Diverges(divergence) => format!(
+            "step {} ({}) cannot happen any more: {}\n{if_fixed}",
+            file.step_number(divergence.at + 1),
+            describe_step(scenario, &divergence.step, false),
+            describe_refusal(scenario, &divergence.step, &divergence.why)
+        ),
+    })
+}
