@@ -11,7 +11,7 @@ use std::sync::Once;
 
 use splitbrain_invariants::interrupt;
 
-use crate::protocol::adapters::incarnation::Restarting;
+use crate::protocol::adapters::incarnation::Starting;
 use crate::protocol::adapters::usage::Usage;
 use crate::protocol::connections::Outage;
 use crate::protocol::hidden_panics::{self, Outcome};
@@ -99,7 +99,7 @@ impl<P: Protocol> Node<P> {
         out: &mut Outbox<P>,
     ) -> Node<P> {
         out.reset(me, clock);
-        let _starting = Restarting::first();
+        let _starting = Starting::first();
         let call = Call::begin(protocol, (me, me), Cause::Start, &());
         let state = in_user_code(|| protocol.start(out));
         call.end(&state);
@@ -158,14 +158,14 @@ impl<P: Protocol> Node<P> {
                 self.handle(protocol, me, Occurrence::Wiped, out);
             }
             Occurrence::Restart => self.with_outbox(me, out, |node, out| {
-                let _restarting = Restarting::after(&node.state);
+                let _starting = Starting::after(&node.state);
                 let call = Call::begin(protocol, (me, me), Cause::Restart, &());
                 node.state = in_user_code(|| protocol.restart(&node.state, out));
                 call.end(&node.state);
                 node.up = true;
             }),
             Occurrence::Wiped => self.with_outbox(me, out, |node, out| {
-                let _restarting = Restarting::after(&node.state);
+                let _starting = Starting::after(&node.state);
                 let call = Call::begin(protocol, (me, me), Cause::Start, &());
                 node.state = in_user_code(|| match protocol.connections() {
                     Some(connections) => connections.wipe(&node.state, out),

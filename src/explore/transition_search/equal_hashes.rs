@@ -8,7 +8,7 @@ use crate::scenario::facts::Note;
 const CROWDED: usize = 8;
 /// The most states whose successors are compared with the text of an equal state.
 const SAMPLE: usize = 1_000;
-/// That test waits for this many steps to known states, or else for this many states.
+/// The hashes do not change before this many steps to known states, or else this many states.
 const MIN_JOINS: u64 = 32;
 const MIN_STATES: usize = 256;
 
@@ -37,7 +37,8 @@ impl TransitionSearch<'_> {
         Ok(())
     }
 
-    /// Tests that on the last steps before the state `next`. `Debug` may show a field that `==` omits.
+    /// Returns whether the last steps before the state `next` reach known states only with the same
+    /// text. `Debug` may show a field that `==` omits.
     fn equal_states_print_alike(&mut self, next: usize) -> Result<bool, String> {
         for index in next.saturating_sub(SAMPLE)..next {
             let successors = self.worker.expand(&self.stored, index)?;

@@ -65,16 +65,16 @@ impl Incarnation {
 }
 
 /// A start or a restart in progress, until it is dropped. It holds the phase before it.
-pub(crate) struct Restarting(Phase);
+pub(crate) struct Starting(Phase);
 
-impl Restarting {
+impl Starting {
     /// Begins the first life of a node, unless it starts because a restart has wiped its disk.
-    pub(crate) fn first() -> Option<Restarting> {
-        matches!(PHASE.get(), Phase::Running).then(|| Restarting(PHASE.replace(Phase::FirstStart)))
+    pub(crate) fn first() -> Option<Starting> {
+        matches!(PHASE.get(), Phase::Running).then(|| Starting(PHASE.replace(Phase::FirstStart)))
     }
 
-    pub(crate) fn after(old: &(impl Ord + Clone)) -> Restarting {
-        let restarting = Restarting(PHASE.replace(Phase::Restart(None)));
+    pub(crate) fn after(old: &(impl Ord + Clone)) -> Starting {
+        let starting = Starting(PHASE.replace(Phase::Restart(None)));
         if IS_USED.load(Relaxed) {
             // Unlike equality and hashes, an ordering has no shortcut, so this visits every field.
             IS_VISITING.set(true);
@@ -83,7 +83,7 @@ impl Restarting {
             drop(old.clone());
             IS_VISITING.set(false);
         }
-        restarting
+        starting
     }
 
     /// Returns whether this thread is searching an old state for incarnations.
@@ -92,7 +92,7 @@ impl Restarting {
     }
 }
 
-impl Drop for Restarting {
+impl Drop for Starting {
     fn drop(&mut self) {
         IS_VISITING.set(false);
         PHASE.set(self.0);

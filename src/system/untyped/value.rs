@@ -17,7 +17,7 @@ use serde::ser::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::value::RawValue;
 
-use crate::protocol::adapters::incarnation::Restarting;
+use crate::protocol::adapters::incarnation::Starting;
 use crate::protocol::{Data, Node, Protocol, Shared};
 
 /// A type-erased message, timer, input or event.
@@ -252,7 +252,7 @@ impl PartialOrd for AnyState {
 impl Ord for AnyState {
     fn cmp(&self, other: &AnyState) -> Ordering {
         // A restart also visits the old state by cloning it, and our own clone copies nothing.
-        if Arc::ptr_eq(&self.0, &other.0) && Restarting::is_visiting() {
+        if Arc::ptr_eq(&self.0, &other.0) && Starting::is_visiting() {
             drop(self.0.clone_arc());
         }
         self.0.dyn_cmp(other)

@@ -30,7 +30,7 @@ use folder::Folder;
 ///
 /// - it fails at the recorded step, and only its reason has changed;
 /// - its trace is outdated, and the same kind of failure is found again in its configuration;
-/// - it loads only through a serde alias or default, which you can then remove.
+/// - it reproduces, but its values are now written differently, as after a rename with a serde alias.
 ///
 /// Two failures are of one kind if they violate the same invariant, and their reasons differ only in
 /// values. So reword a reason and change the protocol in separate refreshes.

@@ -92,7 +92,7 @@ pub(super) fn is_reworded(
         && panics(failure) == panics(&file.failure(scenario))
 }
 
-/// A refresh overwrites the file, so it also tells apart what only looks like a panic.
+/// A refresh overwrites the file, so a text that looks like a panic must match too.
 fn panics(failure: &Failure) -> (bool, bool) {
     (failure.is_panic(), may_describe_panic(&failure.text()))
 }

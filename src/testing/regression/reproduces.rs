@@ -9,15 +9,17 @@ use crate::testing::regression::refresh::{self, REFRESH_ENV_VAR, is_reworded};
 /// Replays each file, and refreshes it if that is requested.
 #[inline]
 pub(super) fn objections(files: &[SavedFile<'_>], timer_type: &'static str) -> Vec<Objection> {
-    files.iter().filter_map(|saved| reproduces(saved, timer_type).err().map(|it| *it)).collect()
+    files.iter().filter_map(|saved| objection(saved, timer_type)).collect()
 }
 
 #[inline]
-fn reproduces(saved: &SavedFile<'_>, timer_type: &'static str) -> Result<(), Box<Objection>> {
+fn objection(saved: &SavedFile<'_>, timer_type: &'static str) -> Option<Objection> {
     let SavedFile { name, file, .. } = saved;
-    let without_trace = |text| Box::new(Objection { text, failure: None });
+    let without_trace = |text| Objection { text, failure: None };
     let scenario = &file.restore(saved.declared.clone());
-    file.validate(scenario, name).map_err(|error| without_trace(error.to_string()))?;
+    if let Err(error) = file.validate(scenario, name) {
+        return Some(without_trace(error.to_string()));
+    }
 
     let replay = file.replayed(scenario);
     let Some(change) = describe_change(saved, scenario, &replay) else {
@@ -27,17 +29,15 @@ fn reproduces(saved: &SavedFile<'_>, timer_type: &'static str) -> Result<(), Box
             eprintln!("{name}: {site}");
         }
         return match refresh::is_requested() {
-            true => refresh::update_values(saved, scenario).map_err(without_trace),
-            false => Ok(()),
+            true => refresh::update_values(saved, scenario).err().map(without_trace),
+            false => None,
         };
     };
 
     let advice = if file.breaks_nothing() {
         String::new()
     } else if refresh::is_requested() {
-        let Err(why) = refresh::update_failure(saved, scenario, &replay, timer_type) else {
-            return Ok(());
-        };
+        let why = refresh::update_failure(saved, scenario, &replay, timer_type).err()?;
         format!("\nThe file is not refreshed: {why}")
     } else if is_reworded(file, scenario, &replay) {
         format!(
@@ -57,7 +57,7 @@ fn reproduces(saved: &SavedFile<'_>, timer_type: &'static str) -> Result<(), Box
         }
         Replayed::RanToEnd | Replayed::Diverges(_) => None,
     };
-    Err(Box::new(Objection { text, failure }))
+    Some(Objection { text, failure })
 }
 
 /// Says how a replay differs from its file, if it does.
