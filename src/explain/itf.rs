@@ -30,9 +30,9 @@ struct ItfState {
     messages: Vec<usize>,
 }
 
-/// Exports the state after the steps `before`, and the state after each step of `last`.
+/// Exports the state `before`, or else the initial one, and the state after each step of `last`.
 #[inline]
-pub(super) fn itf(scenario: &AnyScenario, before: &[AnyStep], last: &[AnyStep]) -> String {
+pub(super) fn itf(scenario: &AnyScenario, before: Option<SearchState>, last: &[AnyStep]) -> String {
     document(scenario, &states(scenario, before, last), None)
 }
 
@@ -43,7 +43,7 @@ pub(crate) fn unrecovered_to_itf(scenario: &AnyScenario, run: &Unrecovered) -> S
     let loop_start = run
         .loop_start
         .map(|loop_start| loop_start - initial_step_count(&run.steps[..run.trace_len]) + 1);
-    let mut trace = states(scenario, &[], &run.steps);
+    let mut trace = states(scenario, None, &run.steps);
     // A loop needs a state, so stuttering repeats the last one.
     if let Some(last) =
         trace.states.last().filter(|_| run.loop_start == Some(run.steps.len())).cloned()
@@ -54,11 +54,11 @@ pub(crate) fn unrecovered_to_itf(scenario: &AnyScenario, run: &Unrecovered) -> S
 }
 
 #[inline]
-fn states(scenario: &AnyScenario, before: &[AnyStep], last: &[AnyStep]) -> ItfTrace {
+fn states(scenario: &AnyScenario, before: Option<SearchState>, last: &[AnyStep]) -> ItfTrace {
     let scenario = &without_monitors(scenario);
     let (mut current, starts) = match before {
-        [] => (Start::of_trace(scenario, last).state, initial_step_count(last)),
-        _ => (SearchState::after_trace(scenario, before).0, 0),
+        None => (Start::of_trace(scenario, last).state, initial_step_count(last)),
+        Some(state) => (state, 0),
     };
     let mut out = scenario.outbox();
     let mut states: Vec<ItfState> = Vec::new();

@@ -9,6 +9,7 @@ use crate::protocol::node::try_user_code;
 use crate::recovery::{FailingRun, UnfinishedRun};
 use crate::scenario::Failure;
 use crate::scenario::facts::UndecidedRun;
+use crate::system::replay::without_monitors;
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyInvariant, AnyScenario, AnyStep};
 use crate::system::{LivenessViolation, SearchState};
@@ -136,7 +137,7 @@ pub(crate) fn render_undecided(
 ) -> UndecidedRun {
     let steps = [trace, &run.steps].concat();
     // What keeps growing may be a field that the protocol's description leaves out.
-    let mut rendered = render_from(scenario, &[], &steps, Wording::Debug).trace;
+    let mut rendered = render_from(&without_monitors(scenario), None, &steps, Wording::Debug).trace;
     rendered.remarks = vec![faults_stop(scenario, trace, &run)];
     rendered.remarks.extend(
         run.loop_start

@@ -84,7 +84,7 @@ pub fn render_run<P: Protocol>(scenario: &Scenario<P>, run: &Rerun, goal: &str) 
 /// in flight. Values are parsed from their `Debug` output, in which an empty map looks like an
 /// empty set: `{}` is written as a map if the same field holds a map anywhere in the trace.
 pub fn to_itf<P: Protocol>(scenario: &Scenario<P>, trace: &[Step<P>]) -> String {
-    itf::itf(&scenario.erased(), &[], &untyped_steps(trace))
+    itf::itf(&scenario.erased(), None, &untyped_steps(trace))
 }
 
 /// Like [`to_itf`], but for the last steps of a stalled simulation run.

@@ -10,7 +10,7 @@ use crate::explain::rendered::{Ending, RenderedStep, RenderedTrace, Sent, StepKi
 use crate::explain::step_words::at_node;
 use crate::protocol::{Links, NodeId, Protocol, StateView};
 use crate::recovery::FailingRun;
-use crate::system::replay::{replay, try_step, without_monitors};
+use crate::system::replay::{replay, try_step};
 use crate::system::sent_messages::SentMessages;
 use crate::system::starts::{initial_choices, initial_step_count};
 use crate::system::untyped::{AnyAct, AnyNode, AnyOutbox, AnyScenario, AnyStep, AnyWorld, Value};
@@ -81,17 +81,16 @@ pub(super) fn render_with(
     (rendering, run.map(|it| it.run))
 }
 
-/// Renders the steps `last`, which follow `before`.
+/// Renders the steps `last`, which start in the state `before`, or else start the nodes.
 pub(super) fn render_from(
     scenario: &AnyScenario,
-    before: &[AnyStep],
+    before: Option<SearchState>,
     last: &[AnyStep],
     wording: Wording<'_>,
 ) -> Rendering {
-    let scenario = &without_monitors(scenario);
     let (mut renderer, starts) = match before {
-        [] => (Renderer::new(scenario, last, wording), initial_step_count(last)),
-        _ => (Renderer::at(scenario, SearchState::after_trace(scenario, before).0, wording), 0),
+        None => (Renderer::new(scenario, last, wording), initial_step_count(last)),
+        Some(state) => (Renderer::at(scenario, state, wording), 0),
     };
     // Only the last step can fail, by panicking.
     let _ = last[starts..].iter().try_for_each(|step| renderer.take(step));

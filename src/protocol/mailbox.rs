@@ -85,6 +85,11 @@ impl<M: Data> Mailbox<M> {
         self.envelopes.is_empty()
     }
 
+    /// Removes all but the first `count` messages.
+    pub(crate) fn truncate(&mut self, count: usize) {
+        self.envelopes.truncate(count);
+    }
+
     /// Adds a message. On set links, a duplicate changes nothing.
     pub(crate) fn insert(&mut self, links: Links, from: NodeId, message: M) {
         let envelope = Envelope { from, message };

@@ -25,7 +25,7 @@ use crate::testing::{Checked, LimitReached, SimulationOptions, WarningKind};
 use crate::util::words::to_strings;
 
 /// The time after which the default budget counts as spent, however slow the handlers are.
-const DEFAULT_TIME: Duration = Duration::from_secs(300);
+pub(super) const DEFAULT_TIME: Duration = Duration::from_secs(300);
 
 /// The environment variables that replace the default seed and budget.
 const SEED_ENV_VAR: &str = "SPLITBRAIN_SEED";

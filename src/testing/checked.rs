@@ -197,7 +197,7 @@ impl<P: Saved> Checked<P> {
             return preempted;
         }
 
-        let other = save_new_failure(scenario, file);
+        let other = self.save_failure(scenario, file);
         panic!("`{invariant}` should be violated, but another invariant is\n{other}")
     }
 
@@ -263,7 +263,7 @@ impl<P: Saved> Checked<P> {
         }
 
         let outcome = match &self.counterexample {
-            Some((scenario, file)) => save_new_failure(scenario, file),
+            Some((scenario, file)) => self.save_failure(scenario, file),
             None => verdict.to_string(),
         };
         let hint = if self.counterexample.is_none() && self.lacks_only_proof(&self.verdict) {
@@ -324,6 +324,12 @@ impl<P: Saved> Checked<P> {
         }
     }
 
+    /// Saves a counterexample that the check has found, and returns its failure message.
+    fn save_failure(&self, scenario: &Scenario<P>, file: &Counterexample<P>) -> String {
+        let time = self.details.time_limit;
+        save_and_describe(&scenario.erased_saved(), &file.untyped(), Novelty::New, time)
+    }
+
     /// Returns what follows the verdict: undecided runs, notes and coverage.
     fn notes(&self) -> String {
         let runs =
@@ -335,9 +341,4 @@ impl<P: Saved> Checked<P> {
             self.details.facts.unreplayable_run.iter().map(|run| format!("\n\n{run}\n"));
         unreplayable.chain(runs).chain(notes).chain(coverage).collect()
     }
-}
-
-/// Saves a counterexample that a check has found, and returns its failure message.
-fn save_new_failure<P: Saved>(scenario: &Scenario<P>, file: &Counterexample<P>) -> String {
-    save_and_describe(&scenario.erased_saved(), &file.untyped(), Novelty::New)
 }

@@ -187,7 +187,9 @@ pub(super) fn from_exploration(
     let verdict = explored_verdict(scenario, explored);
     let facts = explored_facts(scenario, explored);
     let headline = scenario.headline();
-    let details = Details { verdict_except_known: verdict.clone(), headline, facts, caveats };
+    let time_limit = observer.time_limit;
+    let details =
+        Details { verdict_except_known: verdict.clone(), headline, facts, caveats, time_limit };
     FinishedFinding { verdict, counterexample, details }
 }
 
@@ -291,7 +293,8 @@ pub(super) fn from_simulation(
         caveats.push(text);
     }
 
-    let details = Details { verdict_except_known, headline, facts, caveats };
+    let time_limit = observer.time_limit;
+    let details = Details { verdict_except_known, headline, facts, caveats, time_limit };
     FinishedFinding { verdict, counterexample, details }
 }
 

@@ -1,9 +1,11 @@
 //! The message of a failed assertion.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
 
-use crate::counterexample::Counterexample;
+use crate::counterexample::{Counterexample, FileError};
 use crate::explain::RenderedTrace;
+use crate::observer::{Observer, grace_for};
 use crate::scenario::DETERMINISTIC;
 use crate::scenario::unreplayable::UnreplayableRun;
 use crate::shrink::Minimality;
@@ -13,7 +15,11 @@ use crate::system::untyped::AnyScenario;
 use crate::testing::files::{
     KeptFolder, keep_command, kept_folder, save, save_timeline, save_views,
 };
+use crate::testing::progress::TestObserver;
 use crate::util::words::pluralize;
+
+/// The time that drawing has even after a check with a shorter limit.
+const MIN_DRAWING_TIME: Duration = Duration::from_secs(10);
 
 /// Whether the user has a file of a failure already.
 #[derive(Clone, Copy)]
@@ -24,31 +30,66 @@ pub(super) enum Novelty {
     Regression,
 }
 
-/// Saves a counterexample, and returns its failure message.
+/// Saves a counterexample, and returns its failure message. Drawing it may take as long as the `time`
+/// limit of its check.
 #[inline]
 pub(super) fn save_and_describe(
     scenario: &AnyScenario,
     file: &Counterexample,
     novelty: Novelty,
+    time: Duration,
 ) -> String {
-    let rendered = file.render(scenario);
-    let mut heading = heading(scenario, file, &rendered);
-
-    // Real programs have a timeline in place of a diagram.
-    if let Some(timeline) = file.timeline(scenario) {
-        let files = save_timeline(scenario, file, &timeline, &rendered)
-            .map(|path| describe_timeline_files(&path));
-        let files = files.unwrap_or_else(|error| format!("not saved: {error}"));
-        return format!("{heading}\n{}\n{files}", timeline.summary());
-    }
-
     // A diagram would end at the first step that differs.
-    if file.invariant == DETERMINISTIC && replay_all(scenario, &file.steps).is_err() {
+    if file.invariant == DETERMINISTIC
+        && !scenario.profile().has_timeline()
+        && replay_all(scenario, &file.steps).is_err()
+    {
+        let heading = heading(scenario, file, &file.render(scenario));
         let steps =
             UnreplayableRun::new(scenario, &file.failure(scenario), &file.steps).last_steps();
         return format!(
             "{heading}\n{steps}\n\nnot saved, because these steps are not replayable\n"
         );
+    }
+
+    let saved = save(scenario, file).map_err(|error| error.to_string());
+    let time = time.max(MIN_DRAWING_TIME).max(grace_for(scenario));
+    let observer = TestObserver::with_time_limit(&format!("drawing {}", file.invariant), time);
+    let drawn = observer.interrupt(Duration::ZERO).run(|| draw(scenario, file, &saved, novelty));
+    drawn.unwrap_or_else(|why| {
+        let saved = match saved {
+            Ok(path) => format!("saved as {}", path.display()),
+            Err(error) => format!("not saved: {error}"),
+        };
+        let (invariant, reason) = (&file.invariant, file.describe(scenario));
+        format!(
+            "`{invariant}` is violated: {reason}\n  its steps are not shown ({why})\n\n{saved}\n"
+        )
+    })
+}
+
+/// Saves the views of a counterexample beside its file, and returns its failure message.
+#[inline]
+fn draw(
+    scenario: &AnyScenario,
+    file: &Counterexample,
+    saved: &Result<PathBuf, String>,
+    novelty: Novelty,
+) -> String {
+    let rendered = file.render(scenario);
+    let mut heading = heading(scenario, file, &rendered);
+    let with_views = |save: &dyn Fn(&Path) -> Result<String, FileError>| {
+        let files = saved.clone().and_then(|path| save(&path).map_err(|error| error.to_string()));
+        files.unwrap_or_else(|error| format!("not saved: {error}"))
+    };
+
+    // Real programs have a timeline in place of a diagram.
+    if let Some(timeline) = file.timeline(scenario) {
+        let files = with_views(&|path| {
+            save_timeline(scenario, file, &timeline, &rendered, path)?;
+            Ok(describe_timeline_files(path))
+        });
+        return format!("{heading}\n{}\n{files}", timeline.summary());
     }
 
     if let Some(run) = &file.run {
@@ -60,18 +101,14 @@ pub(super) fn save_and_describe(
     }
 
     // Without a file, the message is the only record, so it keeps every step.
-    let saved = save(scenario, file);
     if saved.is_ok() {
         diagram = diagram.abridged("the .txt file has the trace in full");
     }
-    let trace = diagram.to_text();
-
-    let files = saved.and_then(|path| {
-        let view = save_views(scenario, file, &rendered, &path)?;
-        Ok(describe_files(scenario, file, &path, &view, novelty))
+    let files = with_views(&|path| {
+        let view = save_views(scenario, file, &rendered, path)?;
+        Ok(describe_files(scenario, file, path, &view, novelty))
     });
-    let files = files.unwrap_or_else(|error| format!("not saved: {error}"));
-    format!("{heading}\n\n{}\n\n{files}\n", trace.trim_end())
+    format!("{heading}\n\n{}\n\n{files}\n", diagram.to_text().trim_end())
 }
 
 /// Says what is violated and how that was found, without a final newline.

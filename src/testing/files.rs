@@ -66,14 +66,14 @@ pub(super) fn listing(rendered: &RenderedTrace) -> String {
     format!("{}\nStep by step\n\n{steps}\n", rendered.to_text())
 }
 
-/// Saves a counterexample of real programs with its longer views, and returns its path.
+/// Saves the longer views of a counterexample of real programs beside its `path`.
 pub(super) fn save_timeline(
     scenario: &AnyScenario,
     file: &Counterexample,
     timeline: &Timeline,
     rendered: &RenderedTrace,
-) -> Result<PathBuf, FileError> {
-    let path = save(scenario, file)?;
+    path: &Path,
+) -> Result<(), FileError> {
     let steps = rendered.steps_in_words().join("\n");
     let listing = path.with_extension("txt");
     write_whole(&listing, &format!("{timeline}\n\nStep by step\n\n{steps}\n"))?;
@@ -82,7 +82,7 @@ pub(super) fn save_timeline(
     if let Some(page) = play_page(scenario, file) {
         write_whole(&path.with_extension("play.html"), &page)?;
     }
-    Ok(path)
+    Ok(())
 }
 
 /// Where to keep a counterexample. A regression test reads one folder, with files of one protocol.

@@ -1,5 +1,7 @@
 //! The parts from which a [`Checked`](super::Checked) is built.
 
+use std::time::Duration;
+
 use crate::counterexample::Counterexample;
 use crate::explore::coverage::Coverage;
 use crate::scenario::facts::Facts;
@@ -34,6 +36,7 @@ pub(super) struct Details {
     pub(super) facts: Facts,
     /// What a pass does not show of the properties that were asked for.
     pub(super) caveats: Vec<String>,
+    pub(super) time_limit: Duration,
 }
 
 /// The method that produced a result, with the data that only this method has.

@@ -25,6 +25,7 @@ const SHRINK_LIMIT: Duration = Duration::from_secs(60);
 pub(super) struct TestObserver {
     pub(super) limits: LimitWatcher,
     status: Arc<Mutex<StatusLine>>,
+    pub(super) time_limit: Duration,
     pub(super) shrink_limit: Duration,
     /// When shrinking must end, once it has started.
     shrink_deadline: Option<Duration>,
@@ -64,6 +65,7 @@ impl TestObserver {
         TestObserver {
             limits,
             status,
+            time_limit,
             shrink_limit: SHRINK_LIMIT,
             shrink_deadline: None,
             shrink_timed_out: false,

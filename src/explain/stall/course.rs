@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use crate::explain::described::Wording;
 use crate::explain::notation::abbreviate;
+use crate::explain::stall::replay::LongReplay;
 use crate::protocol::{ClientId, NodeId};
 use crate::scenario::clients::ClientRule;
 use crate::simulate::Plan;
-use crate::system::Start;
 use crate::system::replay::without_monitors;
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::numbered_cluster::Journal;
@@ -55,7 +55,7 @@ impl Course {
     ) -> Course {
         let mut watched = without_monitors(scenario);
         watched.goals.extend(scenario.storm.progress.clone());
-        let (mut state, mut out) = (Start::of_trace(&watched, steps).state, watched.outbox());
+        let mut replay = LongReplay::new(&watched, steps);
         let has_answers = scenario.client_rule() != ClientRule::Continues;
         let mut answers = answers.iter().peekable();
         let mut course = Course::default();
@@ -63,8 +63,9 @@ impl Course {
         let mut sent: BTreeMap<ClientId, u32> = BTreeMap::new();
 
         for (index, step) in steps.iter().enumerate().skip(initial_step_count(steps)) {
-            let timers = state.world.nodes[step.node.index()].timers.clone();
-            let is_observed = !state.take(&watched, step, &mut out).goals.is_empty();
+            let timers = replay.state.world.nodes[step.node.index()].timers.clone();
+            let is_observed = !replay.take().goals.is_empty();
+            let LongReplay { state, out, .. } = &replay;
             let holds = |goal| state.reaches(&watched, goal) == Ok(true);
             if is_observed || watched.goals.iter().any(holds) {
                 course.progress = Some(index);
@@ -119,8 +120,9 @@ impl Course {
         }
 
         // A client with nothing more to send does not wait for its node.
+        let nodes = &replay.state.world.nodes;
         open.retain(|_, request| {
-            has_answers || !request.next.is_empty() && state.world.nodes[request.node.index()].up
+            has_answers || !request.next.is_empty() && nodes[request.node.index()].up
         });
         course.open = open.into_values().collect();
         course.open.shared_sort_by_key(|request| request.step);

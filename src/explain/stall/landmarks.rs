@@ -7,9 +7,9 @@ use crate::explain::described::Wording;
 use crate::explain::rendered::RenderedTrace;
 use crate::explain::renderer::render_at;
 use crate::explain::stall::course::Course;
+use crate::explain::stall::replay::LongReplay;
 use crate::protocol::Span;
 use crate::simulate::Plan;
-use crate::system::Start;
 use crate::system::replay::without_monitors;
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::numbered_cluster::Journal;
@@ -128,15 +128,17 @@ fn message_fault(steps: &[AnyStep], progress: Option<usize>) -> Option<usize> {
     faults.clone().find(|at| Some(*at) > progress).or_else(|| faults.next_back())
 }
 
-/// Renders the steps that follow each landmark and the `unusual` ones, as far as they are among `steps`.
+/// Renders the steps that follow each landmark and the `unusual` ones, as far as they are among the
+/// first `count` of `all`.
 #[inline]
 pub(super) fn excerpts(
     scenario: &AnyScenario,
-    steps: &[AnyStep],
+    (all, count): (&[AnyStep], usize),
     landmarks: &[Landmark],
     unusual: &[usize],
     wording: Wording<'_>,
 ) -> Vec<RenderedTrace> {
+    let steps = &all[..count];
     let mut wanted = Vec::from_iter(landmarks.iter().map(|it| (it.after, it.length)));
     wanted.extend(unusual.iter().map(|index| (*index, 1)));
     wanted.shared_sort_by_key(|(start, _)| *start);
@@ -156,16 +158,11 @@ pub(super) fn excerpts(
         return Vec::new();
     }
     let scenario = &without_monitors(scenario);
-    let mut state = Start::of_trace(scenario, steps).state;
-    let mut out = scenario.outbox();
-    let mut taken = initial_step_count(steps);
+    let mut replay = LongReplay::new(scenario, all);
     let mut excerpts = Vec::new();
     for range in ranges {
-        for step in &steps[taken..range.start] {
-            state.take(scenario, step, &mut out);
-        }
-        taken = range.start;
-        let mut excerpt = render_at(scenario, state.clone(), &steps[range.clone()], wording);
+        replay.skip_to(range.start);
+        let mut excerpt = render_at(scenario, replay.state.clone(), &steps[range.clone()], wording);
         excerpt.left_out = range.start;
         for landmark in landmarks.iter().filter(|landmark| range.contains(&landmark.after)) {
             excerpt.remarks.push((landmark.after - range.start, landmark.remark.clone()));

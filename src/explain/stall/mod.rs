@@ -1,10 +1,11 @@
 //! Renders a stalled simulation run: its landmarks, its last steps and its final state.
 //!
 //! `course` finds what the run has achieved, `landmarks` marks where it went wrong, and `unusual`
-//! selects the steps to show after that.
+//! selects the steps to show after that. They all use `replay`.
 
 mod course;
 mod landmarks;
+mod replay;
 mod unusual;
 
 use std::cmp::Reverse;
@@ -17,10 +18,13 @@ use crate::explain::rendered::{Ending, RenderedTrace};
 use crate::explain::renderer::{NodeViews, Rendering, START, render_from, value_with_names};
 use crate::explain::stall::course::Course;
 use crate::explain::stall::landmarks::{Landmark, excerpts, landmarks, onset};
+use crate::explain::stall::replay::LongReplay;
 use crate::explain::stall::unusual::unusual_steps;
 use crate::protocol::NodeId;
 use crate::scenario::Failure;
 use crate::simulate::{Plan, Rerun};
+use crate::system::SearchState;
+use crate::system::replay::without_monitors;
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyAct, AnyNode, AnyScenario, AnyStep, AnyWorld};
 use crate::util::lists::SharedSort;
@@ -73,9 +77,8 @@ impl RenderedRun {
         wording: Wording<'_>,
     ) -> Self {
         let (outcome, journal) = run.record(scenario, goal);
-        let parts = split_shown(&journal.steps, shown);
         let Rendering { mut trace, world, views } =
-            render_end(scenario, run, parts, outcome.failure, wording);
+            render_end(scenario, run, (&journal.steps, shown), outcome.failure, wording);
         let stalls = matches!(trace.ending, Ending::Stalls { .. }) && !trace.runs_programs();
         let course = stalls.then(|| Course::of(scenario, &run.plan, &journal));
 
@@ -99,7 +102,7 @@ impl RenderedRun {
         let Some(course) = &self.course else { return Vec::new() };
         let first = onset(course).unwrap_or(initial_step_count(&self.steps));
         let unusual = unusual_steps(scenario, &self.steps, first, course.open.first());
-        excerpts(scenario, &self.steps[..self.trace.left_out], &self.earlier, &unusual, wording)
+        excerpts(scenario, (&self.steps, self.trace.left_out), &self.earlier, &unusual, wording)
     }
 
     /// Returns the timers that are reset in `excerpts` and at the end, with the steps' numbers in the run.
@@ -126,15 +129,18 @@ impl RenderedRun {
     }
 }
 
-/// Renders the last steps of a run.
+/// Renders the last `shown` steps of a run.
 fn render_end(
     scenario: &AnyScenario,
     run: &Rerun,
-    (before, last): (&[AnyStep], &[AnyStep]),
+    (steps, shown): (&[AnyStep], usize),
     violation: Option<Failure>,
     wording: Wording<'_>,
 ) -> Rendering {
-    let Rendering { mut trace, world, views } = render_from(scenario, before, last, wording);
+    let (before, last) = split_shown(steps, shown);
+    let unwatched = &without_monitors(scenario);
+    let state = state_after(unwatched, steps, before.len());
+    let Rendering { mut trace, world, views } = render_from(unwatched, state, last, wording);
     trace.left_out = before.len();
     let Some(failure) = violation else {
         return Rendering { trace, world, views };
@@ -177,7 +183,16 @@ pub(crate) fn describe_plan(scenario: &AnyScenario, plan: &Plan) -> String {
 pub(super) fn to_itf(scenario: &AnyScenario, run: &Rerun, goal: &str) -> String {
     let (_, journal) = run.record(scenario, goal);
     let (before, last) = split_shown(&journal.steps, SHOWN_STEPS);
-    itf(scenario, before, last)
+    itf(scenario, state_after(&without_monitors(scenario), &journal.steps, before.len()), last)
+}
+
+/// Returns the state after the first `count` steps of a run, unless there are none.
+fn state_after(scenario: &AnyScenario, steps: &[AnyStep], count: usize) -> Option<SearchState> {
+    (count > 0).then(|| {
+        let mut replay = LongReplay::new(scenario, steps);
+        replay.skip_to(count);
+        replay.state
+    })
 }
 
 /// Splits a run into the steps that are only counted and those that are shown.

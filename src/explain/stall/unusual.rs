@@ -4,9 +4,9 @@
 use std::collections::BTreeMap;
 
 use crate::explain::stall::course::OpenRequest;
+use crate::explain::stall::replay::LongReplay;
 use crate::explain::stall::{FirstWord, kind};
 use crate::protocol::NodeId;
-use crate::system::SearchState;
 use crate::system::replay::without_monitors;
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
@@ -46,13 +46,14 @@ pub(super) fn unusual_steps(
     }
     let scenario = &without_monitors(scenario);
     let start = first.saturating_sub(EXAMINED_BEFORE).max(initial_step_count(steps));
-    let (mut state, _) = SearchState::after_trace(scenario, &steps[..start]);
+    let mut replay = LongReplay::new(scenario, steps);
+    replay.skip_to(start);
     let mut last_changes = vec![None; scenario.nodes];
-    let mut out = scenario.outbox();
     let mut patterns: BTreeMap<Pattern, Vec<usize>> = BTreeMap::new();
     for (index, step) in steps.iter().enumerate().skip(start).take(MAX_EXAMINED) {
-        let before = state.world.nodes[step.node.index()].clone();
-        state.take(scenario, step, &mut out);
+        let before = replay.state.world.nodes[step.node.index()].clone();
+        replay.take();
+        let LongReplay { state, out, .. } = &replay;
         let outputs = out.sends.iter().map(|(_, message)| message).chain(&out.events);
         let mut outputs = Vec::from_iter(outputs.map(FirstWord::extract));
         outputs.dedup();

@@ -11,6 +11,7 @@ use crate::counterexample::{Counterexample, Header, parse, parse_for, read};
 use crate::observer::Observer;
 use crate::system::untyped::{AnyScenario, Codec};
 use crate::testing::CheckOptions;
+use crate::testing::check::DEFAULT_TIME;
 use crate::testing::failure::{Novelty, save_and_describe};
 use crate::testing::progress::TestObserver;
 use crate::util::lists::SharedSort;
@@ -73,7 +74,7 @@ impl<'a> Folder<'a> {
         for Objection { text, failure } in objections {
             paragraphs.push(text);
             if let Some(Finished { scenario, file, .. }) = failure.filter(|_| !has_trace) {
-                let trace = save_and_describe(&scenario, &file, Novelty::Regression);
+                let trace = save_and_describe(&scenario, &file, Novelty::Regression, DEFAULT_TIME);
                 paragraphs.push(trace.trim_end().to_string());
                 has_trace = true;
             }
