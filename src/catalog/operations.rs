@@ -364,7 +364,7 @@ pub(super) fn shrink(
     if file.breaks_nothing() {
         return Err(Error::NothingToShrink("it breaks nothing".to_string()));
     }
-    let given = Given { simulation: file.markers().simulation, ..Given::new(&scenario) };
+    let given = Given::as_in(&file, &scenario);
     let Finished { scenario, file, before, shrinking: Shrinking { tries, stages } } =
         finish_file(file, given, Some(effort), observer)
             .map_err(|refusal| Error::NothingToShrink(refusal.to_string()))?;

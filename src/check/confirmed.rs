@@ -1,11 +1,12 @@
 //! The report of a check, after its failure has been confirmed and shrunk.
 
 use crate::check::gaps::Gaps;
-use crate::check::report::{Finding, Report};
+use crate::check::report::{CheckSize, Finding, Report};
 use crate::counterexample::findings::{finish_search, finish_simulation};
 use crate::counterexample::finish::{Finished, Given};
 use crate::observer::Observer;
 use crate::scenario::facts::Facts;
+use crate::scenario::failure::needs::CheckBudget;
 use crate::scenario::verdict::{Evidence, Omission};
 use crate::shrink::Effort;
 
@@ -15,14 +16,19 @@ pub(super) struct Confirmed {
     pub(super) facts: Facts,
     pub(super) gaps: Gaps,
     pub(super) states: u64,
-    pub(super) runs: u64,
+    pub(super) sampled: CheckSize,
 }
 
 impl Report {
     #[inline]
-    pub(super) fn confirm(self, observer: &mut dyn Observer) -> Confirmed {
+    pub(super) fn confirm(
+        self,
+        default_check: Option<CheckBudget>,
+        observer: &mut dyn Observer,
+    ) -> Confirmed {
         let Report { simulation, effort_to_find, mut gaps, .. } = self;
-        let given = Given { simulation, effort_to_find, ..Given::new(&self.declared) };
+        let given =
+            Given { simulation, default_check, effort_to_find, ..Given::new(&self.declared) };
         let (counterexample, mut evidence, facts, states) = match self.finding {
             Finding::Explored(mut explored) => {
                 let found = finish_search(&mut explored, &self.scenario, given, 1, observer).pop();
@@ -40,7 +46,7 @@ impl Report {
             counterexample.as_ref().map(Finished::violation).or(evidence.violation);
         let is_refusal = |omission: &&Omission| matches!(omission, Omission::Unconfirmed { .. });
         gaps.omitted.splice(..0, evidence.omitted.iter().filter(is_refusal).cloned());
-        Confirmed { evidence, counterexample, facts, gaps, states, runs: self.sampled.runs }
+        Confirmed { evidence, counterexample, facts, gaps, states, sampled: self.sampled }
     }
 }
 

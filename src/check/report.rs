@@ -16,7 +16,7 @@ use crate::observer::Observer;
 use crate::scenario::facts::{Facts, Note, PropertyStatus, UndecidedRun};
 use crate::scenario::failure::needs::SimulationSetting;
 use crate::scenario::verdict::{Evidence, Omission, Verdict};
-use crate::simulate::campaign::sampled_properties;
+use crate::simulate::campaign::{sampled_properties, untested_progress};
 use crate::simulate::{Campaign, Simulation};
 use crate::system::untyped::{AnyInvariant, AnyScenario, TimerUse};
 use crate::util::words::pluralize;
@@ -414,6 +414,12 @@ fn add_sampled_evidence(sampling: &Sampling, evidence: &mut Evidence, facts: &mu
     evidence.omitted.extend(omitted);
     if facts.undecided_runs.is_empty() {
         facts.undecided_runs.extend(sampling.undecided_run());
+    }
+
+    // No search makes up for runs that have not tested progress.
+    if sampling.requested_result().is_none() {
+        let untested = untested_progress(sampling.scenario());
+        evidence.unreached.extend(untested.filter(|what| sampling.unexercised().contains(what)));
     }
 
     // Requested runs must reach the goals by themselves.

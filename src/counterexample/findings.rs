@@ -285,7 +285,7 @@ pub(crate) fn finish_again(
     observer: &mut dyn Observer,
 ) -> Result<Finished, Refusal> {
     let scenario = &scenario.with_nodes(failure.nodes);
-    let given = Given { simulation: saved.markers().simulation, ..Given::new(scenario) };
+    let given = Given::as_in(saved, scenario);
     finish_file(failure, given, None, observer)
 }
 

@@ -7,8 +7,8 @@ use crate::counterexample::{Counterexample, FoundBy};
 use crate::observer::{GRACE, Observer};
 use crate::protocol::{Act, NodeId};
 use crate::scenario::audit::KnownViolation;
-use crate::scenario::failure::needs::{Markers, NodeBits, SimulationSetting};
-use crate::scenario::{Failure, Violation};
+use crate::scenario::failure::needs::{CheckBudget, Markers, NodeBits, SimulationSetting};
+use crate::scenario::{Failure, Invariant, Violation};
 use crate::shrink::costly::later_within_budget;
 use crate::shrink::faults::ExtraFaults;
 use crate::shrink::{
@@ -23,6 +23,7 @@ use crate::system::untyped::{AnyScenario, AnyStep};
 pub(crate) struct Given<'a> {
     pub(crate) scenario: &'a AnyScenario,
     pub(crate) simulation: SimulationSetting,
+    pub(crate) default_check: Option<CheckBudget>,
     /// The number of runs that the failure took to find, if a check has tried several seeds.
     pub(crate) effort_to_find: Option<u64>,
     /// The nodes that a short check has let crash, although the user's scenario excludes them.
@@ -37,10 +38,17 @@ impl<'a> Given<'a> {
         Given {
             scenario,
             simulation: SimulationSetting::AsDeclared,
+            default_check: None,
             effort_to_find: None,
             excluded_crashes: NodeBits::default(),
             known: &[],
         }
+    }
+
+    /// Returns a scenario with the options of the check that has found the failure of a file.
+    pub(crate) fn as_in(file: &Counterexample, scenario: &'a AnyScenario) -> Given<'a> {
+        let Markers { simulation, default_check, .. } = file.markers();
+        Given { simulation, default_check, ..Given::new(scenario) }
     }
 
     /// Returns whether runs are costly, and the shrinker executes them just as `confirm` does.
@@ -229,13 +237,16 @@ fn record(
         FailingRun::Stall(run) => (Vec::new(), Some(run)),
     };
     let crashes = |id: &NodeId| steps.iter().any(|step| step.node == *id && step.act == Act::Crash);
+    let rules = scenario.find_invariant(&facts.invariant).and_then(Invariant::recovery_rules);
     let markers = Markers {
         inputs: run.as_ref().and_then(|run| scenario.inputs_digest(run.key().streams())),
         excluded_crashes: given.excluded_crashes.iter().filter(crashes).collect(),
+        has_drift: rules.is_some_and(|rules| rules.judges_drift),
         loses_in_flight: needs_implicit_loss(&facts, &steps, scenario, observer),
         later: later_faults(&facts, &steps, scenario, observer),
         effort_to_find: given.effort_to_find,
         simulation: given.simulation,
+        default_check: given.default_check,
     };
     let failure = facts.recorded(markers);
     Counterexample { run, ..Counterexample::of(scenario, steps, &failure, found_by, minimality) }

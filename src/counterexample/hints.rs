@@ -7,7 +7,9 @@ use crate::protocol::{Act, ClientId, Protocol};
 use crate::scenario::facts::Note;
 use crate::scenario::unreplayable::remedy;
 use crate::scenario::{DETERMINISTIC, InvariantKind, Scenario};
+use crate::shrink::requests::premature_input;
 use crate::system::replay::replay_all;
+use crate::system::untyped::untyped_steps;
 use crate::util::shape::simplified_debug;
 
 impl<P: Protocol> Counterexample<P> {
@@ -19,6 +21,7 @@ impl<P: Protocol> Counterexample<P> {
         }
         let hint = self.repeats_inputs(scenario).or_else(|| self.waits_for_timers(scenario));
         let hint = hint.or_else(|| self.discards_messages(scenario));
+        let hint = hint.or_else(|| self.gives_up(scenario));
         let hint =
             hint.or_else(|| self.advice_on_loop(scenario)).or_else(|| shares_entropy(scenario));
 
@@ -110,6 +113,17 @@ impl<P: Protocol> Counterexample<P> {
             self.invariant,
             scenario.node_name(id),
             simplified_debug(timer)
+        ))
+    }
+
+    /// Returns a hint if a simulated client stops waiting for its answer, which no step shows.
+    fn gives_up(&self, scenario: &Scenario<P>) -> Option<String> {
+        matches!(self.found_by, FoundBy::Simulate { .. }).then_some(())?;
+        let index = premature_input(&scenario.erased(), &untyped_steps(&self.steps))?;
+        Some(format!(
+            "before step {}, the client gave up its last request, which a fault of the simulated \
+             run may have lost",
+            self.step_number(index + 1)
         ))
     }
 

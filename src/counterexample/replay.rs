@@ -62,6 +62,23 @@ impl<P: Protocol> Counterexample<P> {
         Replayed::Diverges(Box::new(ReplayDivergence { at: 0, step, why, enabled: Vec::new() }))
     }
 
+    /// If the file does not fail, returns how the rules of an earlier release may have caused its failure.
+    pub(crate) fn former_cause(&self, scenario: &Scenario<P>) -> Option<String> {
+        let name = &self.invariant;
+        if self.run.is_some() {
+            return scenario.has_eager_requests().then(|| {
+                "if an earlier release saved the file, it may have stalled only because its clients \
+                 were idle or had no request left; then remove it"
+                    .to_string()
+            });
+        }
+        self.replayed(&scenario.judging_drift(name)?).failure()?;
+        Some(format!(
+            "it violates `{name}` only if timers drift from their delays, which earlier releases \
+             took for a violation; remove the file, or set RecoveryConfig::overtaken above 3"
+        ))
+    }
+
     /// Returns the invariant to check, or `None` to check all.
     fn target(&self) -> Option<&str> {
         (!self.breaks_nothing()).then_some(&self.invariant)
@@ -76,7 +93,8 @@ impl<P: Protocol> Counterexample<P> {
         Unrecovered::after(&system, &steps, &state, self.target())
     }
 
-    /// Returns whether a violation after `steps` steps matches the recorded length and reason.
+    /// Returns whether a violation after `steps` steps matches the recorded length and reason. A stalled
+    /// run may have any length.
     pub fn is_as_recorded(&self, steps: usize, violation: &Violation) -> bool {
         self.has_recorded(steps, &Failure::from_violation_of(&self.protocol, violation))
     }
@@ -85,7 +103,8 @@ impl<P: Protocol> Counterexample<P> {
     pub(crate) fn has_recorded(&self, steps: usize, failure: &Failure) -> bool {
         let Counterexample { invariant, reason, .. } = self;
         let recorded = Recorded { invariant, reason, is_bundled: self.is_of_bundled_model() };
-        steps == self.length() && recorded.matches(failure, abbreviate)
+        // The steps of a stall depend on the simulator's clients, which differ between releases.
+        (steps == self.length() || self.run.is_some()) && recorded.matches(failure, abbreviate)
     }
 
     /// Returns whether one of splitbrain's own crates has the protocol, and a catalog the scenario.

@@ -575,6 +575,7 @@ fn report<'a, S: Search<'a>>(
         evidence.omitted.extend(scenario.impossible_cuts(only, &down));
         facts.notes.extend(recovered.notes.iter().map(|note| Note::Other(note.to_string())));
         facts.notes.extend(recovered.has_longer_runs.then_some(Note::SlowerRecovery));
+        facts.notes.extend(recovered.drifting.iter().map(|name| Note::ReliesOnDelays(name)));
     }
     if findings.has_sampled
         && findings.found.is_empty()

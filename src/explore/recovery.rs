@@ -24,11 +24,16 @@ use crate::system::{SearchState, Start};
 /// The [work](Observer::worked) of a state of the recovery search.
 const STATE_WORK: u64 = 20;
 
+const UNCONFIRMED_DRIFT: &str = "a run does not recover, but may need timers to drift from their \
+                                 delays, and the search with exact delays has not finished: ";
+
+/// A violation, with the steps from the end of the prefix to the state in which faults stop.
+type Witness = (Failure, Vec<AnyStep>);
+
 /// The results for the recovery invariants.
 #[derive(Default)]
 pub(super) struct RecoveryResults {
-    /// The violated invariants, each with the steps up to the state in which faults stop.
-    pub(super) found: Vec<(Failure, Vec<AnyStep>)>,
+    pub(super) found: Vec<Witness>,
     /// The violations that were set aside.
     pub(super) known: Vec<Failure>,
     /// The invariants that hold, each with the most timeouts that recovery takes.
@@ -42,6 +47,8 @@ pub(super) struct RecoveryResults {
     pub(super) notes: BTreeSet<&'static str>,
     /// Whether some runs take more timeouts than the reported number.
     pub(super) has_longer_runs: bool,
+    /// The invariants that hold only if timers keep their delays.
+    pub(super) drifting: BTreeSet<&'static str>,
     /// The monitors of `responds` that open no obligation within the state constraint.
     pub(super) never_opened: Vec<usize>,
     /// Why the remaining invariants are undecided.
@@ -127,20 +134,45 @@ impl<'a, S: Search<'a>> Case<'_, S> {
         let batching = Batching { threads: limits.threads, is_forced: limits.force_parallel };
         let mut recovery = Recovery::new(scenario, invariant, cuts).in_batches(batching);
         let origins = |visit: &mut OriginVisitor<'_>| search.for_each_world(visit);
+        let witnesses = Witnesses { scenario, search, prefix, invariant };
         let mut is_stopped = false;
+        // Whether a run may have needed drift, so that the exact delays must decide.
+        let mut has_drifted = false;
+        let mut witness = None;
         let result = loop {
             let main = RecoverySize { states: search.states(), bytes: search.bytes() };
             let mut limit = limit_callback(name, main, limits, &mut self.results.stop, observer);
             let limit = &mut |size| limit(size).inspect(|_| is_stopped = true);
-            let result = recovery.check(main.states, &origins, limit);
+            let result = match has_drifted {
+                true => recovery.check_with_delays(&origins, limit),
+                false => recovery.check(main.states, &origins, limit),
+            };
+
             // A counterexample is real whatever the reductions assumed. A pass needs them proved.
-            if !matches!(result, RecoveryResult::Within(_)) {
+            let may_drift = recovery.has_ignored_drift();
+            let is_suspect = match result {
+                RecoveryResult::Within(_) => {
+                    search.prove_recovery_symmetric(&mut recovery)?;
+                    if recovery.flushed_soundly() {
+                        break result;
+                    }
+                    continue;
+                }
+                RecoveryResult::Fails(start) => {
+                    witness = witnesses.witness(&mut recovery, start)?;
+                    may_drift && witness.is_none()
+                }
+                RecoveryResult::Undecided { origin, .. } => {
+                    may_drift
+                        && Recovery::new(scenario, invariant, cuts)
+                            .is_decided_by_delays(Origin::State(&witnesses.state(origin)))
+                }
+                RecoveryResult::Unknown(_) => false,
+            };
+            if !is_suspect {
                 break result;
             }
-            search.prove_recovery_symmetric(&mut recovery)?;
-            if recovery.flushed_soundly() {
-                break result;
-            }
+            has_drifted = true;
         };
         if matches!(result, RecoveryResult::Within(_))
             && let Some(step) = recovery.parts().nondeterministic_step()
@@ -158,6 +190,7 @@ impl<'a, S: Search<'a>> Case<'_, S> {
             RecoveryResult::Within(timeouts) => {
                 self.results.notes.extend(notes(scenario, &mut recovery));
                 self.results.has_longer_runs |= recovery.has_longer_runs;
+                self.results.drifting.extend(has_drifted.then_some(name));
                 if let Some(monitor) = scenario.monitor_index(name)
                     && scenario.boundary.is_some()
                     && cuts.is_empty()
@@ -168,14 +201,16 @@ impl<'a, S: Search<'a>> Case<'_, S> {
                 }
                 return Ok(Some(timeouts));
             }
-            RecoveryResult::Unknown(reason) => {
+            RecoveryResult::Unknown(mut reason) => {
+                if has_drifted {
+                    reason.insert_str(0, UNCONFIRMED_DRIFT);
+                }
                 self.give_up(cuts, reason);
                 let RecoveryResults { unknown, stopped, .. } = &mut *self.results;
                 stopped.extend(unknown.last().filter(|_| is_stopped).cloned());
             }
             RecoveryResult::Undecided { origin, mut reason } => {
-                let trace = [prefix, &search.trace_to(origin)].concat();
-                let (state, _) = SearchState::after_trace(scenario, &trace);
+                let (trace, state) = (witnesses.trace(origin), witnesses.state(origin));
                 if self.results.undecided.iter().all(|run| run.invariant != name)
                     && let Some(run) = Recovery::new(scenario, invariant, cuts)
                         .undecided_run(Origin::State(&state))
@@ -185,32 +220,14 @@ impl<'a, S: Search<'a>> Case<'_, S> {
                 }
                 self.give_up(cuts, reason);
             }
-            RecoveryResult::Fails(start) => self.add_witness(&mut recovery, start, cuts)?,
+            RecoveryResult::Fails(_) => self.add_witness(&mut recovery, witness, cuts),
         }
         Ok(None)
     }
 
-    /// Adds the counterexample from the state `start` of the main search, if a replay confirms it.
-    fn add_witness(
-        &mut self,
-        recovery: &mut Recovery<'_>,
-        start: usize,
-        cuts: Cuts,
-    ) -> Result<(), String> {
-        let Case { scenario, search, prefix, invariant, .. } = *self;
-        let witness = |start: usize| {
-            let trace = search.trace_to(start);
-            let (state, _) = SearchState::after_trace(scenario, &[prefix, &trace].concat());
-            Some((state.recovery_violation(scenario, Some(invariant.name))?.0, trace))
-        };
-        let mut found = witness(start);
-        if found.is_none() {
-            // The trace may lead to a permutation of the stored state, which may behave differently now.
-            search.prove_recovery_symmetric(recovery)?;
-            // Or the shortest run takes more timeouts after faults stop than a replay allows.
-            let nearest = recovery.nearest_origin().filter(|origin| *origin != start);
-            found = nearest.and_then(witness);
-        }
+    /// Adds the counterexample of a search that has failed, or the reason why there is none.
+    fn add_witness(&mut self, recovery: &mut Recovery<'_>, found: Option<Witness>, cuts: Cuts) {
+        let Case { scenario, search, .. } = *self;
         if let Some((violation, _)) = &found
             && let Some(known) =
                 KnownViolation::find(scenario.protocol.set_aside(), scenario, violation)
@@ -226,7 +243,6 @@ impl<'a, S: Search<'a>> Case<'_, S> {
                           limits on states and timeouts (RecoveryConfig::timeouts)";
             self.give_up(cuts, reason.to_string());
         }
-        Ok(())
     }
 
     fn give_up(&mut self, cuts: Cuts, mut why: String) {
@@ -235,6 +251,46 @@ impl<'a, S: Search<'a>> Case<'_, S> {
         }
         let invariant = self.invariant.name.to_string();
         self.results.unknown.push(Omission::Recovery { invariant, why });
+    }
+}
+
+/// Replays the paths to the states of the main search.
+struct Witnesses<'c, S> {
+    scenario: &'c AnyScenario,
+    search: &'c S,
+    prefix: &'c [AnyStep],
+    invariant: &'c AnyInvariant,
+}
+
+impl<'a, S: Search<'a>> Witnesses<'_, S> {
+    /// Returns the steps to the state with this number, including the prefix.
+    fn trace(&self, number: usize) -> Vec<AnyStep> {
+        [self.prefix, &self.search.trace_to(number)].concat()
+    }
+
+    fn state(&self, number: usize) -> SearchState {
+        SearchState::after_trace(self.scenario, &self.trace(number)).0
+    }
+
+    /// Returns the counterexample from the state `start`, if a replay confirms it.
+    fn witness(
+        &self,
+        recovery: &mut Recovery<'_>,
+        start: usize,
+    ) -> Result<Option<Witness>, String> {
+        let replay = |start: usize| {
+            let name = Some(self.invariant.name);
+            let (failure, _) = self.state(start).recovery_violation(self.scenario, name)?;
+            Some((failure, self.search.trace_to(start)))
+        };
+        if let Some(found) = replay(start) {
+            return Ok(Some(found));
+        }
+
+        // The trace may lead to a permutation of the stored state, which may behave differently now.
+        self.search.prove_recovery_symmetric(recovery)?;
+        // Or the shortest run takes more timeouts after faults stop than a replay allows.
+        Ok(recovery.nearest_origin().filter(|origin| *origin != start).and_then(replay))
     }
 }
 

@@ -302,8 +302,8 @@ pub trait Protocol: Data {
     /// number (from 0) that an event answers: `Some(|done| Some((done.client, done.number)))`.
     ///
     /// This replaces [`SimulationConfig::answered`](crate::simulate::SimulationConfig::answered()),
-    /// and scripts are sent only once. A request may be lost, so after faults stop a client
-    /// moves on once it has waited for a quarter of the recovery phase. In exploration, only
+    /// and scripts are sent only once. After faults stop, a client gives up a request that
+    /// a fault [may have lost](crate::simulate#clients-after-faults-stop). In exploration, only
     /// [`accepts`](Protocol::accepts) and input guards make a client wait.
     fn awaited_answers(&self) -> Option<Answered<Self>> {
         None

@@ -395,6 +395,12 @@ fn set_in_user_code(now: bool) -> bool {
 /// unwinding. Every search and replay passes through here, so this is where they are interrupted.
 pub(crate) fn catch_panic<T>(f: impl FnOnce() -> T) -> Result<T, Panic> {
     interrupt::poll();
+    catch_without_poll(f)
+}
+
+/// Like [`catch_panic`], for work that must not count toward a budget.
+#[inline]
+pub(crate) fn catch_without_poll<T>(f: impl FnOnce() -> T) -> Result<T, Panic> {
     silence_panics();
     let outer = IN_USER_CODE.get();
     panic::catch_unwind(AssertUnwindSafe(f)).map_err(|panic| user_panic_or_resume(panic, outer))

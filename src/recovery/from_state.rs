@@ -2,16 +2,14 @@
 
 use crate::protocol::cuts::Cuts;
 use crate::recovery::interned::InFlightFate;
-use crate::recovery::loops::Recoverability;
 use crate::recovery::sampling::Sample;
-use crate::recovery::{FIRST_ANALYSIS, FailingRun, Origin, Recovery, SHORTENING_STATES};
+use crate::recovery::{
+    FEW_STATES, FIRST_ANALYSIS, FailingRun, Origin, OriginResult, Recovery, SHORTENING_STATES,
+};
 use crate::scenario::Failure;
 use crate::system::SearchState;
 use crate::system::untyped::{AnyInvariant, AnyScenario};
 use crate::util::lists::SharedSort;
-
-/// The size of a search that costs about as much as the sampled schedules.
-const FEW_STATES: usize = 1 << 10;
 
 /// Neither sampling nor a bounded search showed whether the system recovers.
 #[derive(Clone, Copy, Debug)]
@@ -106,7 +104,7 @@ impl SearchState {
     ) -> Option<FailingRun> {
         let mut recovery = Recovery::new(scenario, invariant, cuts);
         match recovery.sample(&[InFlightFate::Delivered], Origin::State(self)).outcome {
-            Sample::Fails(run) => Some(run),
+            Sample::Fails(run, _) => Some(run),
             Sample::Recovers | Sample::CutOff(..) => None,
         }
     }
@@ -124,10 +122,7 @@ impl SearchState {
             Origin::State(self),
             FIRST_ANALYSIS * 2,
         );
-        result.is_ok_and(|(_, analysis)| {
-            analysis.lasso.is_some()
-                && analysis.summary.recoverability(0) == Recoverability::Unrecoverable
-        })
+        matches!(result, Ok(OriginResult::Fails { is_unrecoverable: true, .. }))
     }
 
     /// Whether the system recovers from here if its timers keep their delays, although `recovers` or

@@ -433,6 +433,11 @@ impl<'a> Graph<'a> {
         self.frontier.is_empty()
     }
 
+    /// Whether the system has recovered after some known step.
+    pub(super) fn has_recovering_step(&self) -> bool {
+        self.edges.iter().any(|edge| edge.to().is_none())
+    }
+
     /// Expands up to `count` states. `limit` is called periodically.
     ///
     /// # Errors

@@ -496,13 +496,7 @@ impl<'a> InternedParts<'a> {
         if outcome.panicked.is_none() {
             cut.extend(outcome.messages.iter().filter(|sent| self.is_lost_to_cut(key, **sent)));
             self.after_step(key, (node, action), outcome, &mut next);
-            if self.is_repeat(key, action) {
-                next[timing] = self.timings.after_waiting(key[timing]);
-            }
-            if let Some(change) = outcome.timers {
-                let overdue = if action.fires() { self.overdue(key) } else { Vec::new() };
-                next[timing] = self.timings.after(next[timing], change, &overdue);
-            }
+            next[timing] = self.timing_after(key, action, outcome.timers);
             if let Some(response) = outcome.response {
                 next[open] = self.after_response(key[open], response);
             }
@@ -513,6 +507,23 @@ impl<'a> InternedParts<'a> {
         let panicked = outcome.panicked.clone();
         let (before, timers) = (key[node], outcome.timers);
         (WorldStep { node, before, action, choices, timers, flushed, cut, panicked }, next)
+    }
+
+    /// Returns the timing after an action that makes this `change` to the timers.
+    #[inline]
+    pub(super) fn timing_after(
+        &mut self,
+        key: &[u32],
+        action: RecoveryAction,
+        change: Option<u32>,
+    ) -> u32 {
+        let mut timing = key[self.timing_index()];
+        if self.is_repeat(key, action) {
+            timing = self.timings.after_waiting(timing);
+        }
+        let Some(change) = change else { return timing };
+        let overdue = if action.fires() { self.overdue(key) } else { Vec::new() };
+        self.timings.after(timing, change, &overdue)
     }
 
     /// Adds the deliveries and restarts that must happen before any timer fires. Adds to `deferred`

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::protocol::cuts::Cuts;
 use crate::protocol::{Act, Chooser, Envelope, Step};
+use crate::recovery::drift::Schedule;
 use crate::recovery::fairness::{Cycles, LoopFairness};
 use crate::recovery::graph::Graph;
 use crate::recovery::interned::{Key, RecoveryAction, WorldStep};
@@ -46,6 +47,8 @@ pub(crate) struct FailingRun {
     pub(crate) relapses: bool,
     /// Why the invariant does not hold in the last state.
     pub(crate) reason: Reason,
+    /// The run with drift that was found first. Earlier releases reported that one.
+    pub(super) replaces: Option<Box<FailingRun>>,
 }
 
 impl FailingRun {
@@ -131,6 +134,7 @@ impl FailingRun {
             loss: if self.dropped > 0 { Loss::Messages(self.dropped) } else { Loss::None },
             ending: Some(ending),
             could_recover: self.can_recover && self.loop_start.is_some(),
+            replaces: self.replaces.as_ref().map(|run| run.failure(scenario, invariant)),
         })
     }
 }
@@ -346,10 +350,11 @@ impl Lasso {
         graph: &mut Graph<'_>,
         summary: &LoopSummary,
         mut state: Key,
-    ) -> FailingRun {
+    ) -> (FailingRun, Schedule) {
         let Graph { parts, worlds, .. } = &mut *graph;
         let flushed = parts.flush(&mut state, |_, _| true);
         let mut steps: Vec<AnyStep> = parts.deliveries(&flushed).collect();
+        let mut schedule = Schedule::default();
         let mut loop_start = None;
         let mut unrecoverable_at = None;
         let mut can_recover = false;
@@ -360,6 +365,7 @@ impl Lasso {
             can_recover = summary.recoverability(world) == Recoverability::Recoverable;
             if self.loop_start == Some(index) {
                 loop_start = Some(steps.len());
+                schedule.repeat_from(schedule.len());
             }
             let next = self.worlds.get(index + 1).map(|&(next, _)| worlds.key(next));
             let lowering = parts.lowering(&state);
@@ -382,7 +388,7 @@ impl Lasso {
             };
             if let Some((step, successor)) = successors.into_iter().find(is_next_step) {
                 steps.extend(parts.steps_of(&step));
-                state = successor;
+                schedule.push(std::mem::replace(&mut state, successor), &step);
             }
         }
         let relapses = self.cycle().any(|world| graph.holds_in(world));
@@ -396,15 +402,15 @@ impl Lasso {
             loop_start = Some(first - 1);
         }
         let reason = self.panicked.clone().unwrap_or_else(|| graph.reason(&state));
-        FailingRun {
+        let run = FailingRun {
             steps,
-            dropped: 0,
-            cuts: Cuts::default(),
             loop_start,
             unrecoverable_at,
             can_recover,
             relapses,
             reason,
-        }
+            ..FailingRun::default()
+        };
+        (run, schedule)
     }
 }

@@ -13,23 +13,29 @@
 //! - no connection is reset, Byzantine nodes are silent, and a perfect failure detector keeps reporting;
 //! - with TCP, a send to a node that stays down or cut off fails, after any delay;
 //! - a timer fires only when no message can be delivered and no node has to restart;
+//! - timers keep their declared delays.
+//!
+//! A run that ends or loops fairly among the states that have not recovered is a violation. If
+//! there is none, the longest path gives the number of timeouts that recovery takes.
+//!
+//! Exact delays are costly, so a search first replaces the last rule with two others:
+//!
 //! - a timer does not fire before another that was set no later and is certainly due before it;
 //! - a timer that stays set fires before more than [`RecoveryConfig::overtaken`](crate::RecoveryConfig::overtaken)
 //!   timeouts of others have passed it.
 //!
-//! A run that ends or loops fairly among the states that have not recovered is a violation. If
-//! there is none, the longest path gives the number of timeouts that recovery takes. The last rule
-//! can make a timer fire early, so a pass that has used it must also hold with the exact delays.
+//! These both add runs and remove some. So the exact delays decide after a pass in which the count has
+//! forced a timer, and after a failure that needs timers to *drift* from their delays.
 //!
 //! `responds` is the same check, with the obligations that have stayed open since faults stopped as
 //! a part of the state. `stabilizes` continues past the states that have recovered, and fails if a
-//! fair loop has any state that has not. It replaces the last two rules with the exact delays.
+//! fair loop has any state that has not. It starts with the exact delays.
 //!
 //! - `interned` implements the rules, with `calls` for handlers, `timing` for timers, `reports` for
 //!   the failure detector, `outages` for TCP and `responses` for obligations;
 //! - `origins` converts the states of the main search; `terms` and `obsolete` merge equivalent ones;
 //! - `ticking` ends the runs of services whose timers have no effect;
-//! - `search` decides which searches a verdict needs;
+//! - `search` decides which searches a verdict needs, and `drift` whether a run keeps the delays;
 //! - `graph` is one search, `loops` finds its components, and `fairness` classifies their loops;
 //! - `acyclic` is tried first, and proves the common case without storing edges;
 //! - `lookahead` computes steps in batches, and `tables` has the hash tables;
@@ -41,6 +47,7 @@
 mod acyclic;
 pub(crate) mod calls;
 mod clock;
+mod drift;
 mod fairness;
 mod from_state;
 mod graph;
@@ -65,9 +72,11 @@ mod timing;
 use crate::protocol::Links;
 use crate::protocol::adapters::usage::AdapterUse;
 use crate::protocol::cuts::Cuts;
+use crate::recovery::drift::Schedule;
 use crate::recovery::graph::{Graph, RecoveryStatus};
 use crate::recovery::interned::{InFlightFate, InternedParts, Key};
 use crate::recovery::lasso::{Analysis, Lasso};
+use crate::recovery::loops::Recoverability;
 use crate::recovery::sampling::{HandlerSamples, Sample, sample};
 use crate::recovery::timing::TimerModel;
 use crate::system::untyped::{AnyInvariant, AnyScenario};
@@ -91,6 +100,10 @@ const UNDECIDED_STATES: usize = 8 * FIRST_ANALYSIS;
 /// The state limit of those two searches if machines are identified by their events. No state then
 /// repeats, and each branch replays a machine.
 const HISTORY_STATES: usize = 1 << 10;
+/// The state limit of the search which shows that a sampled schedule has no need of its drift.
+const DRIFT_STATES: usize = 1 << 12;
+/// The size of a search that costs about as much as the sampled schedules.
+const FEW_STATES: usize = 1 << 10;
 
 /// Whether every run recovers.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -131,11 +144,25 @@ pub(crate) type OriginVisitor<'s> = dyn FnMut((usize, u32), Origin<'_>) -> Resul
 /// Visits the states in which faults stop, by increasing depth.
 pub(crate) type Origins<'o> = dyn Fn(&mut OriginVisitor<'_>) -> Result<(), String> + 'o;
 
+/// The result of a search from one state.
+enum OriginResult {
+    Recovers,
+    Fails {
+        run: FailingRun,
+        /// Whether no schedule recovers from that state.
+        is_unrecoverable: bool,
+    },
+    /// The search has ended without an answer. Holds a run that shows why, and its states.
+    Undecided(Option<(FailingRun, Vec<Key>)>),
+}
+
 /// The most serious result of some sampled schedules.
 struct Sampled {
     outcome: Sample,
     /// The values that handlers have sampled in that schedule.
     samples: HandlerSamples,
+    /// Whether another schedule has failed, but may have needed drift.
+    has_drifted: bool,
 }
 
 /// The search for runs that do not recover.
@@ -203,11 +230,8 @@ impl<'a> Recovery<'a> {
 
             let searched =
                 self.search_from(&[fate], origin, self.limit_for_loops(UNDECIDED_STATES));
-            let first = self.graph.parts.initial_key(origin, fate);
-            let (run, keys) = match (searched, self.undecided.take()) {
-                (Ok((_, analysis)), Some((lasso, _))) => {
-                    (lasso.run(&mut self.graph, &analysis.summary, first), lasso.keys(&self.graph))
-                }
+            let (run, keys) = match searched {
+                Ok(OriginResult::Undecided(Some(run))) => run,
                 _ => {
                     self.clear_graph();
                     let Sample::CutOff(run, keys) = self.sample(&[fate], origin).outcome else {
@@ -239,23 +263,81 @@ impl<'a> Recovery<'a> {
         Analysis::new(&mut self.graph).lasso.map(|lasso| lasso.start)
     }
 
-    /// Searches from one state, and again if a claim that a message is obsolete proves false.
+    /// Searches from one state, and again with exact delays if the run that it finds may need drift.
     ///
     /// # Errors
-    /// The search has exceeded `max` states, or could not finish for another reason.
+    /// A search has exceeded `max` states, or could not finish for another reason.
     fn search_from(
         &mut self,
         cases: &[InFlightFate],
         origin: Origin<'_>,
         max: usize,
-    ) -> Result<(InFlightFate, Analysis), Undecided> {
+    ) -> Result<OriginResult, Undecided> {
+        let model = TimerModel::first(self.graph.parts.rules);
+        let (first, schedule) = self.search_once_from(model, cases, origin, max)?;
+        let is_suspect = match first {
+            OriginResult::Recovers => false,
+            OriginResult::Fails { .. } => self.may_need_drift(&schedule, max),
+            OriginResult::Undecided(_) => {
+                self.has_ignored_drift() && self.first_early_timeout(&schedule).is_some()
+            }
+        };
+        if !is_suspect {
+            return Ok(first);
+        }
+
+        let exact = self.search_once_from(TimerModel::Exact, cases, origin, max).map(|it| it.0);
+        match (first, exact) {
+            (OriginResult::Fails { run, .. }, Ok(mut exact)) => {
+                if let OriginResult::Fails { run: real, .. } = &mut exact {
+                    real.replaces = Some(Box::new(run));
+                }
+                Ok(exact)
+            }
+            // With exact delays, an undecided run would be much longer.
+            (first @ OriginResult::Undecided(_), Ok(OriginResult::Undecided(_)) | Err(_)) => {
+                Ok(first)
+            }
+            (_, exact) => exact,
+        }
+    }
+
+    /// Searches with one model of timers, and again if a claim that a message is obsolete proves false.
+    /// Also returns the schedule of the run in the result.
+    fn search_once_from(
+        &mut self,
+        model: TimerModel,
+        cases: &[InFlightFate],
+        origin: Origin<'_>,
+        max: usize,
+    ) -> Result<(OriginResult, Schedule), Undecided> {
         let limit = &mut |size: RecoverySize| (size.states > max).then(String::new);
         loop {
-            let searched = self.search(cases, &|visit| visit((0, 0), origin), limit);
+            let searched = self.search(model, cases, &|visit| visit((0, 0), origin), limit);
             let (fate, analysis) = searched.map_err(|_| Undecided)?;
-            if analysis.lasso.is_some() || self.flushed_soundly() {
-                return Ok((fate, analysis));
+            if analysis.lasso.is_none() && !self.flushed_soundly() {
+                continue;
             }
+
+            let undecided = self.undecided.take().map(|(lasso, _)| lasso);
+            let Some(lasso) = analysis.lasso.as_ref().or(undecided.as_ref()) else {
+                let result = match self.passes(&analysis) {
+                    true => OriginResult::Recovers,
+                    false => OriginResult::Undecided(None),
+                };
+                return Ok((result, Schedule::default()));
+            };
+
+            let first = self.graph.parts.initial_key(origin, fate);
+            let (run, schedule) = lasso.run(&mut self.graph, &analysis.summary, first);
+            let result = if analysis.lasso.is_some() {
+                let is_unrecoverable =
+                    analysis.summary.recoverability(0) == Recoverability::Unrecoverable;
+                OriginResult::Fails { run: self.with_drops(run, origin, fate), is_unrecoverable }
+            } else {
+                OriginResult::Undecided(Some((run, lasso.keys(&self.graph))))
+            };
+            return Ok((result, schedule));
         }
     }
 
@@ -277,16 +359,13 @@ impl<'a> Recovery<'a> {
         origin: Origin<'_>,
         max: usize,
     ) -> Result<Option<FailingRun>, Undecided> {
-        let has_ended = match self.search_from(self.cases(), origin, max) {
-            Ok((fate, Analysis { summary, lasso: Some(lasso), .. })) => {
-                let first = self.graph.parts.initial_key(origin, fate);
-                let run = lasso.run(&mut self.graph, &summary, first);
-                return Ok(Some(self.with_drops(run, origin, fate)));
-            }
-            searched => searched.is_ok(),
+        let (has_ended, is_decided) = match self.search_from(self.cases(), origin, max) {
+            Ok(OriginResult::Fails { run, .. }) => return Ok(Some(run)),
+            Ok(OriginResult::Recovers) => (true, true),
+            Ok(OriginResult::Undecided(_)) => (true, false),
+            Err(Undecided) => (false, false),
         };
 
-        let is_decided = has_ended && self.graph.cut_off.is_none();
         if !is_decided && let Some(run) = self.sampled_failure(origin) {
             return Ok(Some(run));
         }
@@ -302,10 +381,15 @@ impl<'a> Recovery<'a> {
         if has_ended { Ok(None) } else { Err(Undecided) }
     }
 
-    /// Samples schedules from a state, and returns the most serious result. If overtake counts or
+    /// Samples schedules from a state, and returns the most serious result. If overtake counts, drift or
     /// the samples of handlers matter in them, more follow, with exact delays and random samples.
     fn sample(&mut self, cases: &[InFlightFate], origin: Origin<'_>) -> Sampled {
-        let mut result = Sampled { outcome: Sample::Recovers, samples: HandlerSamples::Zero };
+        let mut result = Sampled {
+            outcome: Sample::Recovers,
+            samples: HandlerSamples::Zero,
+            has_drifted: false,
+        };
+        let mut drifting = None;
         let first_model = TimerModel::first(self.graph.parts.rules);
         for (model, samples) in
             [(first_model, HandlerSamples::Zero), (TimerModel::Exact, HandlerSamples::Random)]
@@ -318,17 +402,26 @@ impl<'a> Recovery<'a> {
                 }
                 match sample(&mut self.graph, &first, samples) {
                     Sample::Recovers => {}
-                    outcome @ Sample::CutOff(..) => result = Sampled { outcome, samples },
-                    Sample::Fails(run) => {
-                        let outcome = Sample::Fails(self.with_drops(run, origin, fate));
-                        return Sampled { outcome, samples };
+                    outcome @ Sample::CutOff(..) => result = Sampled { outcome, samples, ..result },
+                    Sample::Fails(run, schedule) => {
+                        let run = self.with_drops(run, origin, fate);
+                        if self.may_need_drift(&schedule, DRIFT_STATES) {
+                            (drifting, result.has_drifted) = (Some(Box::new(run)), true);
+                            break;
+                        }
+                        let run = FailingRun { replaces: drifting, ..run };
+                        return Sampled {
+                            outcome: Sample::Fails(run, schedule),
+                            samples,
+                            ..result
+                        };
                     }
                 }
             }
 
             // After a schedule that was cut off, a search tries the delays.
-            let needs_delays =
-                self.graph.forced.len() > 0 && matches!(result.outcome, Sample::Recovers);
+            let needs_delays = (self.graph.forced.len() > 0 || result.has_drifted)
+                && matches!(result.outcome, Sample::Recovers);
             if !needs_delays && !self.graph.parts.has_samples {
                 break;
             }
@@ -338,13 +431,13 @@ impl<'a> Recovery<'a> {
 
     /// Returns whether a schedule fails only once it has exact delays and random samples.
     fn fails_with_samples(&mut self, origin: Origin<'_>) -> bool {
-        let Sampled { outcome, samples } = self.sample(self.cases(), origin);
-        matches!(outcome, Sample::Fails(_)) && samples == HandlerSamples::Random
+        let Sampled { outcome, samples, .. } = self.sample(self.cases(), origin);
+        matches!(outcome, Sample::Fails(..)) && samples == HandlerSamples::Random
     }
 
     fn sampled_failure(&mut self, origin: Origin<'_>) -> Option<FailingRun> {
         match self.sample(self.cases(), origin).outcome {
-            Sample::Fails(run) => Some(run),
+            Sample::Fails(run, _) => Some(run),
             Sample::Recovers | Sample::CutOff(..) => None,
         }
     }
@@ -359,24 +452,35 @@ impl<'a> Recovery<'a> {
         origin: Origin<'_>,
         max: usize,
     ) -> Result<Option<FailingRun>, Undecided> {
-        let Sampled { outcome, samples } = self.sample(self.cases(), origin);
+        let Sampled { outcome, samples, has_drifted } = self.sample(self.cases(), origin);
         let is_beyond_search = samples == HandlerSamples::Random && self.graph.parts.has_samples;
 
         // The result must be the one that a replay finds, which starts with empty tables.
-        if !matches!(outcome, Sample::Recovers) {
+        if has_drifted || !matches!(outcome, Sample::Recovers) {
             self.clear_graph();
         }
 
         match outcome {
+            // The delays may allow such a run too, but only just.
+            Sample::Recovers if has_drifted => {
+                if !matches!(
+                    self.search_from(self.cases(), origin, FEW_STATES),
+                    Ok(OriginResult::Fails { .. })
+                ) {
+                    return Ok(None);
+                }
+                self.clear_graph();
+                self.failing_run_within(origin, max)
+            }
             Sample::Recovers => Ok(None),
-            Sample::Fails(_) => self.failing_run_within(origin, max)?.map(Some).ok_or(Undecided),
+            Sample::Fails(..) => self.failing_run_within(origin, max)?.map(Some).ok_or(Undecided),
             Sample::CutOff(..) => {
                 match self.search_from(self.cases(), origin, self.limit_for_loops(CUT_OFF_STATES)) {
-                    Ok((_, Analysis { lasso: Some(_), .. })) => {
+                    Ok(OriginResult::Fails { .. }) => {
                         self.clear_graph();
                         self.failing_run(origin).map(Some).ok_or(Undecided)
                     }
-                    Ok((_, analysis)) if self.passes(&analysis) && !is_beyond_search => Ok(None),
+                    Ok(OriginResult::Recovers) if !is_beyond_search => Ok(None),
                     Ok(_) | Err(_) => Err(Undecided),
                 }
             }

@@ -159,19 +159,7 @@ impl InternedParts<'_> {
             self.record_backlogs(key, &messages);
         }
 
-        let mut timing = NO_TIMERS;
-        for &node in &key[..self.scenario.nodes] {
-            let change = *entry(&mut self.origins.timers, node as usize).get_or_insert_with(|| {
-                let (me, node) = &self.nodes[node as usize];
-                let timers = node.timers.iter().map(|(_, delay)| TimerSource::Running(*delay));
-                self.timings.intern_change(TimerChange {
-                    node: *me,
-                    fired: None,
-                    timers: timers.collect(),
-                })
-            });
-            timing = self.timings.after(timing, change, &[]);
-        }
+        let timing = self.initial_timing(key);
         key.push(timing);
         if let Origin::Interned(state) = origin {
             return key.extend(self.in_flight(state));
@@ -194,6 +182,25 @@ impl InternedParts<'_> {
         self.add_reports(key, &mut messages);
         self.enqueue(key, &messages);
         self.origins.messages = messages;
+    }
+
+    /// Returns the timing in which each timer of a state may have any part of its delay left.
+    #[inline]
+    pub(super) fn initial_timing(&mut self, key: &[u32]) -> u32 {
+        let mut timing = NO_TIMERS;
+        for &node in &key[..self.scenario.nodes] {
+            let change = *entry(&mut self.origins.timers, node as usize).get_or_insert_with(|| {
+                let (me, node) = &self.nodes[node as usize];
+                let timers = node.timers.iter().map(|(_, delay)| TimerSource::Running(*delay));
+                self.timings.intern_change(TimerChange {
+                    node: *me,
+                    fired: None,
+                    timers: timers.collect(),
+                })
+            });
+            timing = self.timings.after(timing, change, &[]);
+        }
+        timing
     }
 
     fn add_messages(&mut self, origin: Origin<'_>, messages: &mut Vec<u32>) {

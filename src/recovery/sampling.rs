@@ -8,6 +8,7 @@ use splitbrain_invariants::interrupt;
 use crate::protocol::Chooser;
 use crate::protocol::adapters::usage::AdapterUse;
 use crate::recovery::clock::SampledClock;
+use crate::recovery::drift::Schedule;
 use crate::recovery::graph::{Graph, RecoveryStatus};
 use crate::recovery::interned::{InternedParts, Key, NodeAction, WorldStep};
 use crate::recovery::lasso::FailingRun;
@@ -25,7 +26,7 @@ pub(super) enum Sample {
     Recovers,
     /// A schedule reached its limit without recovering. Holds it, and its states.
     CutOff(FailingRun, Vec<Key>),
-    Fails(FailingRun),
+    Fails(FailingRun, Schedule),
 }
 
 /// What [`Outbox::sample`](crate::Outbox::sample) returns in a schedule.
@@ -61,7 +62,7 @@ pub(super) fn sample(graph: &mut Graph<'_>, first: &Key, samples: HandlerSamples
             Sample::Recovers => {}
             // Waiting for a long delay takes many steps, and a search follows in any case.
             Sample::CutOff(..) if !only_confirms(graph) => result = sampled,
-            Sample::CutOff(..) | Sample::Fails(_) => return sampled,
+            Sample::CutOff(..) | Sample::Fails(..) => return sampled,
         }
     }
     result
@@ -83,7 +84,7 @@ fn sample_one(graph: &mut Graph<'_>, first: &Key, run: u64, samples: HandlerSamp
     let mut steps = Vec::new();
     let mut timeouts = 0;
     // The states in which a timer fired; a loop without a timeout may be unfair. Maps the normal
-    // form to the number of steps before the state, and the actual state's index in `keys`.
+    // form to the number of steps before the state, and the actual state's index in `schedule`.
     let mut visited: IndexMap<Key, (usize, usize), FxBuildHasher> = IndexMap::default();
     // By message: the last step that could have delivered it, and did not.
     let mut skipped: IndexMap<u32, usize, FxBuildHasher> = IndexMap::default();
@@ -92,13 +93,13 @@ fn sample_one(graph: &mut Graph<'_>, first: &Key, run: u64, samples: HandlerSamp
     let mut clock = SampledClock::new(&graph.parts, first, &mut rng);
     let finds_loops = first[graph.parts.timing_index()] != UNTRACKED;
     let mut live = vec![None; nodes];
-    let mut keys: Vec<Key> = Vec::new();
+    let mut schedule = Schedule::default();
     // By report: the number of steps before it was last repeated, or would have had no effect.
     let mut reports = Vec::new();
     graph.parts.add_reports(first, &mut reports);
     let mut reports = Vec::from_iter(reports.into_iter().map(|report| (report, None)));
     // The number of steps before the last state in which the predicate held, and the same for the
-    // last one in which it did not, with its index in `keys`.
+    // last one in which it did not, with its index in `schedule`.
     let (mut held, mut failed) = (None, None);
     let ending = |steps, reason| FailingRun { steps, reason, ..FailingRun::default() };
     loop {
@@ -109,8 +110,10 @@ fn sample_one(graph: &mut Graph<'_>, first: &Key, run: u64, samples: HandlerSamp
                 return Sample::Recovers;
             }
             RecoveryStatus::Recovered => held = Some(steps.len()),
-            RecoveryStatus::Pending => failed = Some((steps.len(), keys.len())),
-            RecoveryStatus::Panics => return Sample::Fails(ending(steps, graph.reason(&current))),
+            RecoveryStatus::Pending => failed = Some((steps.len(), schedule.len())),
+            RecoveryStatus::Panics => {
+                return Sample::Fails(ending(steps, graph.reason(&current)), schedule);
+            }
         }
         let holds = status == RecoveryStatus::Recovered;
         let is_cut_off = match &clock {
@@ -121,7 +124,7 @@ fn sample_one(graph: &mut Graph<'_>, first: &Key, run: u64, samples: HandlerSamp
             None => steps.len() >= max_steps || timeouts > max_timeouts,
         };
         if is_cut_off {
-            return Sample::CutOff(ending(steps, graph.reason(&current)), keys);
+            return Sample::CutOff(ending(steps, graph.reason(&current)), schedule.states_from(0));
         }
         let mut actions = graph.parts.actions(&current);
         let repeats = Vec::from_iter(
@@ -138,7 +141,7 @@ fn sample_one(graph: &mut Graph<'_>, first: &Key, run: u64, samples: HandlerSamp
             return Sample::Recovers;
         }
         if actions.is_empty() {
-            return Sample::Fails(ending(steps, graph.reason(&current)));
+            return Sample::Fails(ending(steps, graph.reason(&current)), schedule);
         }
         let action = actions[below(&mut rng, actions.len() as u64) as usize];
         if graph.parts.has_deferred() {
@@ -157,19 +160,21 @@ fn sample_one(graph: &mut Graph<'_>, first: &Key, run: u64, samples: HandlerSamp
         timeouts += usize::from(has_waited);
         if has_waited && finds_loops {
             let normal = graph.parts.normal(&current).unwrap_or_else(|| current.clone());
-            if let Some((before, index)) = visited.insert(normal, (steps.len(), keys.len()))
-                && (keys[index] == current || absolute < Some(before))
+            if let Some((before, index)) = visited.insert(normal, (steps.len(), schedule.len()))
+                && (schedule.state(index) == Some(&current) || absolute < Some(before))
                 && reports.iter().all(|(_, served)| *served >= Some(before))
                 && graph.parts.in_flight(&current).iter().all(|id| skipped.get(id) < Some(&before))
                 && clock.as_ref().is_none_or(|clock| clock.are_set_since(before))
                 && let Some((_, failed)) = failed.filter(|(steps, _)| *steps >= before)
             {
-                if keys[index] != current {
-                    graph.check_higher_terms(&keys[index..]);
+                if schedule.state(index) != Some(&current) {
+                    graph.check_higher_terms(&schedule.states_from(index));
                 }
-                let run = ending(steps, graph.reason(keys.get(failed).unwrap_or(&current)));
+                let run = ending(steps, graph.reason(schedule.state(failed).unwrap_or(&current)));
                 let relapses = held >= Some(before);
-                return Sample::Fails(FailingRun { loop_start: Some(before), relapses, ..run });
+                schedule.repeat_from(index);
+                let run = FailingRun { loop_start: Some(before), relapses, ..run };
+                return Sample::Fails(run, schedule);
             }
         }
         for (report, served) in reports.iter_mut().filter(|_| has_waited || !repeats.is_empty()) {
@@ -185,10 +190,10 @@ fn sample_one(graph: &mut Graph<'_>, first: &Key, run: u64, samples: HandlerSamp
             absolute = Some(steps.len());
         }
         steps.extend(graph.parts.steps_of(&step));
+        schedule.push(std::mem::replace(&mut current, next), &step);
         if let Some(panicked) = step.panicked {
-            return Sample::Fails(ending(steps, panicked));
+            return Sample::Fails(ending(steps, panicked), schedule);
         }
-        keys.push(std::mem::replace(&mut current, next));
     }
 }
 

@@ -1,10 +1,10 @@
 //! The searches that a verdict needs.
 //!
 //! The first one counts overtakes and merges states with higher terms, which keeps it small. Either
-//! can hide a run, so a pass that has used one of them is confirmed without it. All searches share
+//! can hide a run, so a pass that has used one of them is confirmed without it. The counts also add
+//! runs, which `drift` recognises. All searches share
 //! their handler calls, so the proofs of symmetry and of obsolete messages cover them all.
 
-use crate::protocol::Protocol;
 use crate::recovery::acyclic::longest_recovery;
 use crate::recovery::graph::CutOff;
 use crate::recovery::interned::InFlightFate;
@@ -12,7 +12,6 @@ use crate::recovery::lasso::{Analysis, Lasso};
 use crate::recovery::timing::TimerModel;
 use crate::recovery::{
     FIRST_ANALYSIS, Origin, OriginVisitor, Origins, Recovery, RecoveryLimit, RecoveryResult,
-    RecoverySize,
 };
 use crate::util::words::pluralize;
 
@@ -38,6 +37,23 @@ impl Recovery<'_> {
         self.try_check(main_states, origins, limit).unwrap_or_else(RecoveryResult::Unknown)
     }
 
+    /// Like [`check`](Self::check), but only for the runs in which timers keep their delays.
+    pub(crate) fn check_with_delays(
+        &mut self,
+        origins: &Origins<'_>,
+        limit: &mut RecoveryLimit<'_>,
+    ) -> RecoveryResult {
+        match self.search(TimerModel::Exact, self.cases(), origins, limit) {
+            Ok((_, analysis)) => {
+                // An unfair loop leaves no bound on the timeouts.
+                let parts = &self.graph.parts;
+                self.has_longer_runs = parts.has_deferred() || parts.may_starve();
+                self.result(&analysis)
+            }
+            Err(reason) => RecoveryResult::Unknown(reason),
+        }
+    }
+
     fn try_check(
         &mut self,
         main_states: usize,
@@ -61,7 +77,8 @@ impl Recovery<'_> {
                 }));
             }
         }
-        let (_, analysis) = self.search(self.cases(), origins, limit)?;
+        let model = TimerModel::first(self.graph.parts.rules);
+        let (_, analysis) = self.search(model, self.cases(), origins, limit)?;
         Ok(self.result(&analysis))
     }
 
@@ -97,15 +114,16 @@ impl Recovery<'_> {
         Some((format!("a run {fails} after {max} ({factor}RecoveryConfig::timeouts)"), world))
     }
 
-    /// Searches until a run fails. Unless the result is a pass, the graph is left as it was analysed.
+    /// Searches until a run fails, beginning with `model`. Unless the result is a pass, the graph is left
+    /// as it was analysed.
     pub(super) fn search(
         &mut self,
+        model: TimerModel,
         cases: &[InFlightFate],
         origins: &Origins<'_>,
         limit: &mut RecoveryLimit<'_>,
     ) -> Searched {
-        let first =
-            self.search_with(TimerModel::first(self.graph.parts.rules), cases, origins, limit)?;
+        let first = self.search_with(model, cases, origins, limit)?;
         if !self.passes(&first.1) {
             return Ok(first);
         }
@@ -155,27 +173,9 @@ impl Recovery<'_> {
         Ok(longest_recovery(&mut self.graph, cases, max, origins, limit)?.is_some())
     }
 
-    /// Whether a small search shows that only overtake counts let a run from `origin` fail.
-    pub(super) fn passes_without_drift(&mut self, origin: Origin<'_>) -> bool {
-        let parts = &self.graph.parts;
-        if parts.rules.is_stability() || parts.scenario.protocol.as_transitions().is_some() {
-            return false;
-        }
-        // The limits of the search depend on the delays that are known.
-        self.sample(self.cases(), origin);
-        let limit = &mut |size: RecoverySize| (size.states > FIRST_ANALYSIS).then(String::new);
-        let exact = self.search_with(
-            TimerModel::Exact,
-            self.cases(),
-            &|visit| visit((0, 0), origin),
-            limit,
-        );
-        exact.is_ok_and(|(_, analysis)| self.passes(&analysis)) && self.flushed_soundly()
-    }
-
     /// Searches with one model of timers. If terms grow forever in a stable system, the actual ones
     /// are followed only up to the limit on timeouts.
-    fn search_with(
+    pub(super) fn search_with(
         &mut self,
         model: TimerModel,
         cases: &[InFlightFate],

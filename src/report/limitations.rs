@@ -163,8 +163,8 @@ pub(crate) fn drift_note(
     invariant: &str,
     trace: &[AnyStep],
 ) -> Option<Note> {
-    let invariant =
-        scenario.find_invariant(invariant).filter(|one| one.kind() == InvariantKind::Recovers)?;
+    let invariant = scenario.find_invariant(invariant)?;
+    invariant.recovery_rules().filter(|rules| !rules.ignores_drift(scenario))?;
     let (state, _) = SearchState::after_trace(scenario, trace);
     state
         .recovers_without_drift(scenario, invariant)

@@ -29,6 +29,10 @@ const MIN_BUDGET: f64 = 0.01;
 /// send their inputs as often as they did then. An async service is then also searched with one
 /// reordering and one preemption.
 ///
+/// If [`Scenario::check`](crate::Scenario::check) found it, the scenario must then pass that check, with
+/// the invariants of its files, seed 1 and the same budget, up to the default. A file from another search gets a
+/// tenth of the default budget, and a violation in that check is a warning.
+///
 /// There is no proof if a search does not end, if the trace depends on a
 /// [sample](crate::Outbox::sample) that no search takes, or if the file is a stalled run. Walks near the
 /// trace, or 100 runs of the stalled plan, are then sampled, and the result is inconclusive unless you

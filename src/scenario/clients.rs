@@ -1,8 +1,9 @@
 //! The rule for a simulated client's next input. A run, shrinking and the report of a stall all follow it.
 
 use crate::protocol::{ClientId, Protocol};
+use crate::scenario::goal::GoalCondition;
 use crate::scenario::sampled_inputs::SEARCH_STREAMS;
-use crate::scenario::{Scenario, To};
+use crate::scenario::{Goal, Scenario, To};
 use crate::util::lists::distinct;
 
 /// How many inputs of a strategy stand for all that a client may send.
@@ -15,7 +16,8 @@ pub(crate) enum ClientRule {
     Continues,
     /// It sends the same request until that is answered, and may give up at any time.
     Retries,
-    /// It sends nothing until the answer. It gives up only for a progress goal, long after faults stop.
+    /// It sends nothing until the answer. It gives up only for a progress goal, and if a fault may have
+    /// lost the request.
     Waits,
 }
 
@@ -36,6 +38,24 @@ impl<P: Protocol> Scenario<P> {
     /// Whether a simulated client may send a request again that a node has accepted.
     pub(crate) fn retries(&self) -> bool {
         self.client_rule() == ClientRule::Retries
+    }
+
+    /// Whether simulated clients ask at once when faults stop. An audit has clients of its own.
+    #[inline]
+    pub(crate) fn has_eager_clients(&self) -> bool {
+        self.storm.progress.as_ref().is_some_and(|goal| goal.audit.is_none())
+    }
+
+    /// Whether they do, and have any requests.
+    pub(crate) fn has_eager_requests(&self) -> bool {
+        self.has_eager_clients() && (!self.lanes.is_empty() || self.generates_requests())
+    }
+
+    /// Whether the progress goal is an event, which may need a request.
+    #[inline]
+    pub(crate) fn has_progress_event(&self) -> bool {
+        let is_event = |goal: &Goal<P>| matches!(goal.condition, GoalCondition::Observed(_));
+        self.has_eager_clients() && self.storm.progress.as_ref().is_some_and(is_event)
     }
 
     /// Returns the position in a client's script of its request `number`.

@@ -363,6 +363,9 @@ pub enum Note {
     /// This many states of a Stateright model have the hash of another, so Stateright would merge them.
     #[non_exhaustive]
     EqualHashes { states: usize },
+    /// This invariant holds if timers keep their declared delays, but a run in which they drift does
+    /// not recover.
+    ReliesOnDelays(&'static str),
 }
 
 /// The most inputs whose values a note shows.
@@ -411,6 +414,9 @@ impl fmt::Display for Note {
                 "this run violates `{name}` only if timers drift from their delays after faults \
                  stop, as RecoveryConfig::overtaken allows"
             ),
+            Note::ReliesOnDelays(name) => {
+                write!(f, "`{name}` holds only if timers keep their delays")
+            }
             Note::UnfiredTimers(kinds) => write!(
                 f,
                 "simulated runs set {}, which never fired; SimulationConfig::lasts makes them longer",

@@ -119,8 +119,8 @@ impl<P: Protocol> Goal<P> {
     /// It replaces the recovery phase of [`lasts`](crate::simulate::SimulationConfig::lasts). A scenario
     /// is invalid if any other goal has a deadline.
     ///
-    /// The deadline includes the time until a client's next request. One that
-    /// [awaits an answer](Protocol::awaited_answers) does so for up to a quarter of it.
+    /// Clients [ask at once](crate::simulate#clients-after-faults-stop) when faults stop. One that
+    /// awaits the answer to a lost request first waits for a part of the deadline.
     #[doc(alias("deadline", "timeout"))]
     pub fn within(self, deadline: Span) -> Goal<P> {
         Goal { deadline: Some(deadline), ..self }

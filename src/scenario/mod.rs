@@ -443,6 +443,7 @@ impl<P: Protocol> Scenario<P> {
         self.check_node_ids()?;
         self.check_clocks()?;
         self.check_stability()?;
+        self.check_initial_states()?;
         self.check_set_links()?;
         self.check_recovery_phase()?;
         self.check_unique_names()

@@ -15,10 +15,12 @@ use crate::scenario::verdict::Omission;
 #[doc(alias("fairness", "GST"))]
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct RecoveryConfig {
-    /// A timer that stays set fires before more than this many timeouts of other timers have
-    /// overtaken it. Setting it again resets the count. A pass also covers the runs in which timers
-    /// keep their delays, however often they are overtaken.
-    /// [`Invariant::stabilizes`](crate::Invariant::stabilizes) follows only the delays.
+    /// How far timers *drift* from their delays: up to this many timeouts of other timers may overtake
+    /// one that stays set. Setting it again resets the count.
+    ///
+    /// Up to the default of 3, only the declared delays decide, and a failure that needs drift is a
+    /// warning. With a higher value it is a violation, and so it is in a transition system, whose
+    /// actions have no delays. [`Invariant::stabilizes`](crate::Invariant::stabilizes) has no drift.
     pub overtaken: u8,
     /// A run is followed for this many timeouts, and for 100 times as many steps. If it has not
     /// recovered by then, the check is inconclusive.
@@ -48,11 +50,26 @@ pub(crate) struct RecoveryRules {
     pub(crate) cuts: CutRule,
     /// If the predicate must also stay true: for how long it must do so in a sampled schedule.
     pub(crate) stable_for: Option<Span>,
+    /// Whether a run with drift is a violation, whatever `config` says.
+    pub(crate) judges_drift: bool,
 }
 
 impl RecoveryRules {
     pub(crate) fn new(config: RecoveryConfig) -> RecoveryRules {
-        RecoveryRules { config, despite_loss: false, cuts: CutRule::UpTo(0), stable_for: None }
+        let cuts = CutRule::UpTo(0);
+        RecoveryRules { config, despite_loss: false, cuts, stable_for: None, judges_drift: false }
+    }
+
+    /// Whether a search tries runs in which timers do not keep their delays.
+    pub(crate) fn has_drift<P: Protocol>(self, scenario: &Scenario<P>) -> bool {
+        !self.is_stability() && scenario.protocol.as_transitions().is_none()
+    }
+
+    /// Whether it does, and those runs are no violations.
+    pub(crate) fn ignores_drift<P: Protocol>(self, scenario: &Scenario<P>) -> bool {
+        self.has_drift(scenario)
+            && !self.judges_drift
+            && self.config.overtaken <= RecoveryConfig::default().overtaken
     }
 
     /// Whether the predicate must also stay true.
@@ -82,6 +99,15 @@ impl RecoveryRules {
 }
 
 impl<P: Protocol> Scenario<P> {
+    /// Returns the scenario in which a run with drift violates `invariant`, unless it does already.
+    pub(crate) fn judging_drift(&self, invariant: &str) -> Option<Scenario<P>> {
+        let index = self.invariants.iter().position(|it| it.name == invariant)?;
+        self.invariants[index].recovery_rules().filter(|rules| rules.ignores_drift(self))?;
+        let mut scenario = self.clone();
+        scenario.invariants[index].recovery_rules_mut("drift").judges_drift = true;
+        Some(scenario)
+    }
+
     /// Whether an input reports that `subject` is down: the guard admits it, and would not if that
     /// node were up.
     pub(crate) fn is_report(&self, input: &P::Input, subject: NodeId, node: &Node<P>) -> bool {

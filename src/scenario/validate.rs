@@ -1,5 +1,6 @@
 //! The parts of [`Scenario::validate`]. Each error is a message for the user.
 
+use crate::protocol::node::{catch_without_poll, in_user_code};
 use crate::protocol::{Links, NodeId, Protocol, Span};
 use crate::scenario::{InvariantKind, Scenario};
 use crate::util::lists::SharedSort;
@@ -50,6 +51,19 @@ impl<P: Protocol> Scenario<P> {
             ));
         }
         Ok(())
+    }
+
+    pub(super) fn check_initial_states(&self) -> Result<(), String> {
+        let Some(system) = self.protocol.as_transitions() else { return Ok(()) };
+        // A panic is left to the engines, which report it as a violation.
+        match catch_without_poll(|| in_user_code(|| system.initial_states(0).len())) {
+            Ok(0) => {
+                Err("the system has no initial state: `Transitions::first` returns none, or all \
+                          those of a Stateright model are outside its boundary"
+                    .to_string())
+            }
+            Ok(_) | Err(_) => Ok(()),
+        }
     }
 
     pub(super) fn check_set_links(&self) -> Result<(), String> {

@@ -121,11 +121,8 @@ impl Requests {
     }
 }
 
-/// Returns the index of an input that no simulated client would send, because it still waits for an answer.
+/// Returns the index of an input whose client should still wait for an answer.
 pub(crate) fn premature_input(scenario: &AnyScenario, trace: &[AnyStep]) -> Option<usize> {
-    if scenario.storm.progress.is_some() {
-        return None;
-    }
     give_ups(scenario, trace).first().copied()
 }
 

@@ -22,6 +22,12 @@ pub(super) enum Counter {
     SpentAllowances,
     /// Clock ticks after which nothing was checked.
     SkippedTicks,
+    /// Runs that could not test the progress goal, because no request was left.
+    ExcusedRuns,
+    /// Rounds that have no other runs.
+    ExcusedRounds,
+    /// Runs that were stuck, although the state of a node still changed.
+    ChangingStalls,
     /// These five are maxima, in microseconds.
     LongestFaultPhase,
     LongestOutage,

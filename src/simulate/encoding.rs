@@ -58,7 +58,7 @@ const UNFIRED: &str = "(unfired timer) ";
 
 impl Counter {
     /// Returns every counter. Those that have a name get `name`.
-    fn all(name: &'static str) -> [Counter; 16] {
+    fn all(name: &'static str) -> [Counter; 19] {
         use Counter::*;
         [
             Holds,
@@ -69,6 +69,9 @@ impl Counter {
             ShortenedFaultPhases,
             SpentAllowances,
             SkippedTicks,
+            ExcusedRuns,
+            ExcusedRounds,
+            ChangingStalls,
             LongestFaultPhase,
             LongestOutage,
             LongestPartition,
@@ -90,6 +93,9 @@ impl Counter {
             Counter::ShortenedFaultPhases => "(shortened fault phases)".into(),
             Counter::SpentAllowances => "(spent allowances)".into(),
             Counter::SkippedTicks => "(skipped ticks)".into(),
+            Counter::ExcusedRuns => "(excused runs)".into(),
+            Counter::ExcusedRounds => "(excused rounds)".into(),
+            Counter::ChangingStalls => "(changing stalls)".into(),
             Counter::LongestFaultPhase => "(longest fault phase)".into(),
             Counter::LongestOutage => "(longest outage)".into(),
             Counter::LongestPartition => "(longest partition)".into(),

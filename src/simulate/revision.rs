@@ -15,7 +15,7 @@ pub(super) struct Revision(pub(super) u64);
 
 impl Revision {
     /// Raise it for a new row in the table of runs or in [`CORRECTIONS`].
-    pub(super) const CURRENT: Revision = Revision(3);
+    pub(super) const CURRENT: Revision = Revision(4);
     /// The first with added scales and shifting partitions, and the last that a file may leave out.
     pub(super) const VARIED: Revision = Revision(2);
     /// A file from before its corrections has no number of its own, but lacks their [`salts`].
@@ -79,6 +79,11 @@ const CORRECTIONS: &[Correction] = &[
         since: Revision(3),
         affects: |scenario, _| scenario.has_tcp(),
         before: "had other rules for a TCP peer that has crashed or closed",
+    },
+    Correction {
+        since: Revision(4),
+        affects: |scenario, _| scenario.has_eager_requests(),
+        before: "let clients stay idle after faults stopped",
     },
 ];
 

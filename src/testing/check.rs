@@ -12,6 +12,7 @@ use crate::counterexample::{Counterexample, FoundBy};
 use crate::protocol::{Protocol, Saved};
 use crate::scenario::audit::KnownViolation;
 use crate::scenario::facts::{Facts, Note};
+use crate::scenario::failure::needs::CheckBudget;
 use crate::scenario::verdict::{Evidence, Verdict};
 use crate::scenario::{DETERMINISTIC, Scenario};
 use crate::system::replay::exceeded_bounds;
@@ -326,8 +327,13 @@ fn run_check(
     let lacks_only_proof = report.lacks_only_proof();
     let passed = report.pass();
     let Report { simulation, effort_to_find, .. } = report;
-    let given =
-        Given { simulation, effort_to_find, known: &options.known, ..Given::new(&report.declared) };
+    let given = Given {
+        simulation,
+        default_check: Some(CheckBudget::new(request.budget)),
+        effort_to_find,
+        known: &options.known,
+        ..Given::new(&report.declared)
+    };
     let (mut finding, covered) = match report.finding {
         Finding::Explored(mut explored) => {
             let finding = from_exploration(&report.scenario, &mut explored, given, None, observer);

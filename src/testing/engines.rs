@@ -263,7 +263,7 @@ pub(super) fn from_simulation(
         facts.notes = Vec::from_iter(stall_note(scenario, simulated).map(Note::Other));
         facts.notes.extend(pause_note(scenario, campaign, simulated).map(Note::Other));
         facts.notes.extend(guard_note(scenario, &verdict).map(Note::Other));
-        facts.notes.extend(simulated.fitted.skipped_ticks().filter(|_| file.run.is_some()));
+        facts.notes.extend(simulated.fitted.changing_stall().filter(|_| file.run.is_some()));
         let shrunk = &file.failure(shrunk).with_cuts(shrunk);
         facts.notes.extend(drift_note(shrunk, &file.invariant, &file.steps));
         if simulated.failure.as_ref().is_some_and(|original| original.trace != file.steps) {

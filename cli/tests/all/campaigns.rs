@@ -260,14 +260,15 @@ fn campaign_files_of_the_first_release_still_open() {
     let fixtures = Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/campaigns"));
     let folder = dir();
     let script = read_text(fixtures.join("asked.txt"));
-    // Only the last one resumes. The other models have gained invariants.
+    // Only the last one resumes. The other models have gained invariants, and their clients now ask at once.
     let cases = [3, 1, 0];
     let (merge, resumes): (Vec<&str>, Vec<&str>) =
         script.lines().partition(|line| line.contains("--merge"));
     let merge =
         merge[0].replace("paxos-shard", &fixtures.join("paxos-shard").display().to_string());
     let (code, out, err) = super::splitbrain(&format!("{merge} --no-save --no-progress"));
-    assert_eq!(code, 0, "{out}{err}");
+    assert_eq!(code, 3, "{out}{err}");
+    line_with(&out, "from an earlier release");
     pin(line_with(&out, " 20 "));
     assert_eq!(resumes.len(), cases.len());
     for (command_line, code) in resumes.into_iter().zip(cases) {

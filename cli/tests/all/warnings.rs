@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use splitbrain::catalog::{Catalog, Scenarios};
-use test_support::files::file_names;
+use test_support::files::{file_names, read_text, with_extension};
 use test_support::golden::{line_with, pin, pin_case};
 use test_support::protocols::counter::{Flaw, counted, unchecked};
 
@@ -61,6 +61,18 @@ fn the_trace_of_a_warning_is_saved_apart_and_replays() {
         let (_, file) = line_with(&out, "trace: ").split_once("trace: ").unwrap();
         let (code, out, err) = run(dir.path(), flaw, &format!("replay {file}"));
         assert!(code == 1 && out.contains("exactly as recorded"), "{out}{err}");
+    }
+}
+
+#[test]
+fn only_the_file_of_a_check_says_that_its_fix_must_hold_beyond_the_bounds() {
+    for (command, is_marked) in [("check", true), ("simulate", false)] {
+        let dir = tempfile::tempdir().unwrap();
+        let arguments = format!("{command} counter --runs 20 --save DIR");
+        let (code, out, err) = run(dir.path(), Flaw::ReusesIds, &arguments);
+        assert_eq!(code, 1, "{out}{err}");
+        let file = read_text(&with_extension(&dir, "json")[0]);
+        assert_eq!(file.contains("[found by check, budget 1]"), is_marked, "{file}");
     }
 }
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::check::confirmed::Confirmed;
-use crate::check::fix::jobs::{Job, Near, Scope, has_loop, with_scheduler_of};
+use crate::check::fix::jobs::{Job, Near, Role, Scope, has_loop, with_scheduler_of};
 use crate::check::fix::{Engines, FixRequest, Judgement, KeptFile};
 use crate::check::{CheckRequest, check_scenario};
 use crate::counterexample::findings::finish_again;
@@ -12,7 +12,7 @@ use crate::explain::renderer::{describe_refusal, describe_step};
 use crate::observer::Observer;
 use crate::protocol::Protocol;
 use crate::report::ProofAdvice;
-use crate::scenario::facts::StopReason;
+use crate::scenario::facts::{Note, StopReason};
 use crate::scenario::verdict::Omission;
 use crate::shrink::FixStatus;
 use crate::shrink::fix_status::{has_cause, walk_near};
@@ -106,6 +106,7 @@ impl FileCheck<'_> {
         let file = self.file;
         if let Replayed::Fails { failure, .. } = &self.result.replay {
             self.result.evidence.violation = Some(failure.to_violation());
+            self.result.add_drift_note(file, restored);
             return restored.clone();
         }
 
@@ -118,7 +119,12 @@ impl FileCheck<'_> {
                 self.result.notes.push("that run has the file's bounds on scheduling".to_string());
                 self.confirm(file.ending_at(steps, &failure), &restored);
             }
-            Replayed::RanToEnd => self.result.evidence.covered = "as saved".to_string(),
+            Replayed::RanToEnd => {
+                self.result.evidence.covered = "as saved".to_string();
+                if !self.fix.claims_repair {
+                    self.result.notes.extend(file.former_cause(&restored));
+                }
+            }
             Replayed::Diverges(divergence) => {
                 let step = describe_step(&restored, &divergence.step, false);
                 let step = format!("step {} ({step})", file.step_number(divergence.at + 1));
@@ -177,7 +183,7 @@ impl FileCheck<'_> {
         match check_scenario(scenario, self.fix.timer_type, request, self.observer) {
             Ok(mut report) => {
                 report.simulation = self.file.markers().simulation;
-                Some(report.confirm(self.observer))
+                Some(report.confirm(self.file.markers().default_check, self.observer))
             }
             Err(error) => {
                 self.result.refuse(format!("the check cannot run: {error}"));
@@ -222,6 +228,8 @@ impl FileCheck<'_> {
     fn add_search(&mut self, scope: Scope, report: Confirmed) {
         let Confirmed { mut evidence, facts, gaps, states, .. } = report;
         let is_too_large = matches!(facts.stop, Some(StopReason::StateLimit(_)));
+        let delays = facts.notes.iter().filter(|note| matches!(note, Note::ReliesOnDelays(_)));
+        self.result.remarks.extend(delays.map(Note::to_string));
         let is_requested = matches!(scope, Scope::Declared | Scope::FileFaults);
         for omission in evidence.omitted.iter().cloned() {
             let rules_out_sample = match omission {
@@ -264,11 +272,11 @@ impl FileCheck<'_> {
     #[inline]
     fn simulate(&mut self, scope: Scope, scenario: AnyScenario, request: CheckRequest) {
         let Some(report) = self.check(scenario, request) else { return };
-        let Confirmed { mut evidence, counterexample, runs, .. } = report;
+        let Confirmed { mut evidence, counterexample, sampled, .. } = report;
         if let Some(violation) = evidence.violation {
             return self.result.add_failure(violation, counterexample, self.file);
         }
-        self.progress.sampled += runs;
+        self.progress.sampled += sampled.runs;
         evidence.omitted.into_iter().for_each(|omission| self.result.omit(omission));
 
         // A goal that a complete search has missed stays missed, if the scenario is made for a search.
@@ -285,7 +293,7 @@ impl FileCheck<'_> {
                 let is_goal = declared.goals.iter().any(|goal| goal.name == what);
                 missed.as_ref().is_none_or(|it| it.contains(what)) || (is_sample && !is_goal)
             });
-            if self.fix.checks_by_default() {
+            if self.fix.role_of_default_check(self.file) == Some(Role::Judges) {
                 evidence.unreached.clear();
             }
             self.result.evidence.unreached = evidence.unreached;

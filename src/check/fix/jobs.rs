@@ -8,7 +8,7 @@ use crate::check::fix::{Engines, FixRequest, KeptFile};
 use crate::counterexample::confirm::leaves_a_node_down;
 use crate::counterexample::{Counterexample, FoundBy};
 use crate::protocol::Protocol;
-use crate::scenario::failure::needs::SimulationSetting;
+use crate::scenario::failure::needs::{Markers, SimulationSetting};
 use crate::scenario::{InvariantKind, NO_PANIC, Scenario};
 use crate::shrink::fix_status::{
     bounded_by, contains, may_depend_on_samples, seems_within_constraint, stays_within_constraint,
@@ -22,6 +22,8 @@ use crate::util::lists::distinct;
 const WIDER_STATES: usize = 20_000;
 /// The most walks near a trace, if a simulation follows.
 const MAX_WALKS: u64 = 1_000;
+/// The budget of a default check that only warns.
+const WARNING_BUDGET: f64 = 0.1;
 
 /// How a scenario that is checked relates to the declared one.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -88,8 +90,18 @@ pub(super) enum Job {
     Refuse(&'static str),
 }
 
-/// A check that an accepted sample must pass.
+/// What the default check means for a file.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Role {
+    /// The fix must pass it.
+    Judges,
+    /// Its violation is a warning, because the scenario may be valid only within its bounds.
+    Warns,
+}
+
+/// A default check of the fixed scenario.
 pub(super) struct DefaultCheck {
+    pub(super) role: Role,
     pub(super) scope: Scope,
     pub(super) scenario: AnyScenario,
     pub(super) request: CheckRequest,
@@ -258,9 +270,30 @@ impl FixRequest<'_> {
         jobs
     }
 
-    /// Returns whether there are default checks. A scenario that is only simulated has had its runs.
-    pub(super) fn checks_by_default(&self) -> bool {
-        self.effort.accepts_sample && self.engines != Engines::Simulation
+    /// Returns `None` if a default check would add nothing to the file's own jobs.
+    pub(super) fn role_of_default_check(&self, file: &Counterexample) -> Option<Role> {
+        let Markers { simulation, default_check, .. } = file.markers();
+        // A scenario that is only simulated has had its runs.
+        if file.breaks_nothing() || self.engines == Engines::Simulation {
+            return None;
+        }
+        if default_check.is_some() || self.effort.accepts_sample {
+            return Some(Role::Judges);
+        }
+        let simulates = self.engines == Engines::Both && simulation != SimulationSetting::Off;
+        let has_runs =
+            matches!(file.found_by, FoundBy::Simulate { .. }) || self.declared.has_random_inputs();
+        (simulates && !has_runs && self.declared.prefix.is_none()).then_some(Role::Warns)
+    }
+
+    /// Returns the budget of the default check for a file.
+    fn budget_for(&self, file: &Counterexample) -> f64 {
+        let budget = self.effort.budget(self.declared);
+        match file.markers().default_check {
+            _ if self.effort.accepts_sample => budget,
+            Some(recorded) => budget.min(recorded.factor()),
+            None => budget.min(WARNING_BUDGET),
+        }
     }
 
     /// Returns one check for the properties of all files, unless they are from checks with different
@@ -292,20 +325,26 @@ impl FixRequest<'_> {
         };
 
         let mut checks = Vec::new();
-        let failures =
-            (0..files.len()).filter(|it| self.checks_by_default() && !file(*it).breaks_nothing());
-        for setting in distinct(failures.clone().map(setting_of)) {
+        let kind_of = |index| Some((self.role_of_default_check(file(index))?, setting_of(index)));
+        for (role, setting) in distinct((0..files.len()).filter_map(kind_of)) {
+            let files =
+                Vec::from_iter((0..files.len()).filter(|it| kind_of(*it) == Some((role, setting))));
             let request = CheckRequest {
-                budget: self.effort.budget(declared),
+                budget: files.iter().map(|it| self.budget_for(file(*it))).fold(0.0, f64::max),
                 simulates: self.engines == Engines::Both && setting != SimulationSetting::Off,
                 repeats: setting.repeats(),
                 ..CheckRequest::default()
             };
             let mut add = |scope, scenario, files| {
-                checks.push(DefaultCheck { scope, scenario, request: request.clone(), files });
+                checks.push(DefaultCheck {
+                    role,
+                    scope,
+                    scenario,
+                    request: request.clone(),
+                    files,
+                });
             };
 
-            let files = Vec::from_iter(failures.clone().filter(|it| setting_of(*it) == setting));
             add(Scope::Declared, with_properties_of(&files), files.clone());
             for index in files {
                 let alone = Scenario { goals: Vec::new(), ..with_properties_of(&[index]) };

@@ -4,10 +4,13 @@ use crate::check::confirmed::Confirmed;
 use crate::counterexample::Counterexample;
 use crate::counterexample::finish::Finished;
 use crate::report::ProofAdvice;
+use crate::report::limitations::drift_note;
 use crate::scenario::Violation;
+use crate::scenario::facts::Note;
 use crate::scenario::verdict::{Evidence, Omission};
 use crate::shrink::FixStatus;
 use crate::system::Replayed;
+use crate::system::untyped::AnyScenario;
 
 pub(crate) struct Judgement {
     pub(crate) replay: Replayed,
@@ -18,13 +21,24 @@ pub(crate) struct Judgement {
     pub(crate) counterexample: Option<Finished>,
     /// Present if the file lacks only a proof, and no sample is accepted.
     pub(crate) advice: Option<ProofAdvice>,
+    /// What the user must see, even after a pass.
     pub(crate) notes: Vec<String>,
+    /// The notes of the checks that have passed.
+    pub(crate) remarks: Vec<String>,
 }
 
 impl Judgement {
     pub(super) fn new(replay: Replayed) -> Judgement {
-        let (evidence, notes) = Default::default();
-        Judgement { replay, status: None, evidence, counterexample: None, advice: None, notes }
+        let (evidence, notes, remarks) = Default::default();
+        Judgement {
+            replay,
+            status: None,
+            evidence,
+            counterexample: None,
+            advice: None,
+            notes,
+            remarks,
+        }
     }
 
     pub(crate) fn passes(&self) -> bool {
@@ -64,7 +78,38 @@ impl Judgement {
             let why = format!("a violation of `{invariant}` may hide it: {reason}");
             self.omit(Omission::Stopped(why));
         }
+        if let Some(Finished { scenario, file, .. }) = &counterexample {
+            self.add_drift_note(file, scenario);
+        }
         self.counterexample = counterexample;
+    }
+
+    /// Says so if the failure of `file` needs timers to drift from their delays.
+    #[inline]
+    pub(super) fn add_drift_note(&mut self, file: &Counterexample, scenario: &AnyScenario) {
+        let scenario = &file.failure(scenario).with_cuts(scenario);
+        let drift = drift_note(scenario, &file.invariant, &file.steps);
+        self.notes.extend(drift.map(|note| note.to_string()));
+    }
+
+    pub(super) fn add_remarks(&mut self, report: &Confirmed) {
+        if report.sampled.runs > 0 {
+            let runs = report.sampled.describe_runs();
+            self.remarks.push(format!("beyond the bounds, the default check only sampled {runs}"));
+        }
+        let notes = report.facts.notes.iter().filter(|note| !matches!(note, Note::Advice(_)));
+        self.remarks.extend(notes.map(Note::to_string));
+    }
+
+    /// Records the violation of a default check that does not decide.
+    pub(super) fn add_warning(&mut self, report: &Confirmed) {
+        let Some(Finished { scenario, file, .. }) = &report.counterexample else { return };
+        self.notes.push(format!(
+            "warning: beyond the scenario's bounds, `{}` is still violated: {}; unless the scenario \
+             is valid only within them, the fix is incomplete, and `check` shows the trace",
+            file.invariant,
+            file.describe(scenario)
+        ));
     }
 
     /// Records why a default check does not pass.

@@ -13,10 +13,11 @@ use crate::check::{CheckError, CheckRequest, check_scenario};
 use crate::counterexample::{Counterexample, FileError};
 use crate::observer::Observer;
 use crate::report::Recheck;
+use crate::scenario::failure::needs::CheckBudget;
 use crate::system::untyped::AnyScenario;
 
 use file_check::check_file;
-use jobs::{DefaultCheck, Scope};
+use jobs::{DefaultCheck, Role, Scope};
 pub(crate) use judgement::Judgement;
 
 /// The factor by which a budget below the default grows, if it has left something uncovered.
@@ -98,7 +99,9 @@ impl FixRequest<'_> {
             if !judgements.iter().all(Judgement::passes) {
                 break;
             }
-            if let Err(error) = self.check_by_default(&check, files, &mut judgements, observers) {
+            if let Err(error) = self.check_by_default(&check, files, &mut judgements, observers)
+                && check.role == Role::Judges
+            {
                 judgements[check.files[0]].refuse(format!("the default check cannot run: {error}"));
             }
         }
@@ -119,15 +122,19 @@ impl FixRequest<'_> {
             let observer = observers.for_budget(&mut request);
             let scenario = check.scenario.clone();
             let report = check_scenario(scenario, self.timer_type, request.clone(), observer)?;
-            let report = report.confirm(observer);
+            let report = report.confirm(Some(CheckBudget::new(request.budget)), observer);
             let limit = observer.reached_limit().map(|(_, reason)| reason);
-            if !report.needs_more_work() || request.budget >= 1.0 || limit.is_some() {
+            let may_grow = check.role == Role::Judges && request.budget < 1.0 && limit.is_none();
+            if !may_grow || !report.needs_more_work() {
                 break (report, limit);
             }
             request.budget = (request.budget * BUDGET_GROWTH).min(1.0);
         };
 
         if report.has_no_violation() {
+            if check.scope == Scope::Declared && check.role == Role::Judges {
+                judgements[check.files[0]].add_remarks(&report);
+            }
             for &index in &check.files {
                 let Judgement { evidence, notes, .. } = &mut judgements[index];
                 if check.scope == Scope::Declared {
@@ -142,7 +149,10 @@ impl FixRequest<'_> {
             let violated = report.evidence.violation.as_ref().map(|it| &it.invariant);
             let is_violated = |index: &&usize| Some(&files[**index].file.invariant) == violated;
             let index = *check.files.iter().find(is_violated).unwrap_or(&check.files[0]);
-            judgements[index].add_objection(report, &files[index].file);
+            match check.role {
+                Role::Judges => judgements[index].add_objection(report, &files[index].file),
+                Role::Warns => judgements[index].add_warning(&report),
+            }
         }
         Ok(())
     }

@@ -108,7 +108,13 @@ impl ReplayReport {
         }
 
         let KeptFile { file, restored: scenario } = kept;
-        let Judgement { replay, status, evidence, counterexample, advice, notes } = judgement;
+        let Judgement { replay, status, evidence, counterexample, advice, mut notes, remarks } =
+            judgement;
+        for remark in remarks {
+            if !notes.contains(&remark) {
+                notes.push(remark);
+            }
+        }
         let invariant = match &replay {
             Replayed::Fails { failure, .. } => &failure.invariant,
             Replayed::RanToEnd | Replayed::Diverges(_) => &file.invariant,

@@ -19,6 +19,8 @@ use crate::util::words::pluralize;
 
 /// The search for a run that sets a timer which the simulated runs have only cancelled.
 const SETS_TIMER: Share = Share { after_proof: 0.02, after_sample: 0.02 };
+/// The search for the trace of a failure that needs drift.
+const SHOWS_DRIFT: Share = Share { after_proof: 0.1, after_sample: 0.02 };
 
 pub(super) fn warn(runner: &mut Runner<'_>) {
     let scenario = &runner.pass.scenario;
@@ -29,6 +31,7 @@ pub(super) fn warn(runner: &mut Runner<'_>) {
     }
     unset_timers(runner);
     duplicates(runner);
+    drift(runner);
 }
 
 /// Returns whether a property of the scenario says that something must happen in the end.
@@ -131,6 +134,28 @@ fn duplicates(runner: &mut Runner<'_>) {
         "a retry is a duplicate too; to check that, set `duplicates: {needed}` in the faults"
     );
     runner.warn(Warning::new(WarningKind::Duplicates, message, advice).with_trace(found));
+}
+
+fn drift(runner: &mut Runner<'_>) {
+    let pass = runner.pass;
+    for name in &pass.drifting {
+        let Some(mut wider) = outside::variant(&pass.scenario).judging_drift(name) else {
+            continue;
+        };
+        wider.retain_invariants(|invariant| invariant.name == *name);
+        let found =
+            runner.attempt(WarningKind::Drift, |it| it.search(Given::new(&wider), SHOWS_DRIFT));
+
+        let message =
+            format!("`{name}` is violated if a timer fires before one that is due earlier");
+        let advice = "compare the timeouts of the trace with their delays; if the margin is too small, \
+                      widen it, or make this a violation with RecoveryConfig::overtaken above 3";
+        let warning = Warning::new(WarningKind::Drift, message, advice);
+        runner.warn(match found.flatten() {
+            Some(found) => warning.with_trace(found),
+            None => warning,
+        });
+    }
 }
 
 /// Converts a trace on set links: the last copy of a message is duplicated if it arrives again later.

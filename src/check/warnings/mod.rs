@@ -13,8 +13,9 @@ mod survey;
 mod warning;
 
 use crate::check::CheckRequest;
-use crate::check::report::Report;
+use crate::check::report::{Finding, Report};
 use crate::observer::Observer;
+use crate::scenario::facts::Note;
 use crate::system::untyped::{AnyScenario, TimerUse};
 
 pub(crate) use free::checks_progress;
@@ -54,15 +55,26 @@ pub(crate) struct Pass {
     timers: Option<TimerUse>,
     /// Whether the search has left nothing to the simulation, so that the check may have been quick.
     is_proved: bool,
+    /// The invariants that hold only if timers keep their delays.
+    drifting: Vec<&'static str>,
 }
 
 impl Report {
     /// Returns what the warnings of this report need, in case that it passes.
     pub(crate) fn pass(&self) -> Pass {
+        let notes = match &self.finding {
+            Finding::Explored(explored) => &explored.searched.facts.notes[..],
+            Finding::Simulated(..) | Finding::Unfinished(_) => &[],
+        };
+        let relies_on_delays = |note: &Note| match note {
+            Note::ReliesOnDelays(name) => Some(*name),
+            _ => None,
+        };
         Pass {
             scenario: self.declared.clone(),
             timers: self.timers.clone(),
             is_proved: self.summary.is_proved,
+            drifting: notes.iter().filter_map(relies_on_delays).collect(),
         }
     }
 }

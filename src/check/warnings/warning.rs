@@ -40,9 +40,11 @@ pub enum WarningKind {
     /// `unneeded-state`: no property notices if a node forgets everything when it restarts. Only
     /// knockouts look for this.
     UnneededState,
+    /// `drift`: a liveness property is violated if timers drift from their delays.
+    Drift,
 }
 
-const NAMES: [(WarningKind, &str); 9] = [
+const NAMES: [(WarningKind, &str); 10] = [
     (WarningKind::MissedViolation, "missed-violation"),
     (WarningKind::NoProgress, "no-progress"),
     (WarningKind::UnsetTimer, "unset-timer"),
@@ -52,6 +54,7 @@ const NAMES: [(WarningKind, &str); 9] = [
     (WarningKind::StuckInput, "stuck-input"),
     (WarningKind::UnneededTimer, "unneeded-timer"),
     (WarningKind::UnneededState, "unneeded-state"),
+    (WarningKind::Drift, "drift"),
 ];
 
 impl WarningKind {

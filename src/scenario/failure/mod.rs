@@ -91,6 +91,8 @@ pub(crate) struct Unrecovering {
     pub(crate) ending: Option<String>,
     /// Whether another schedule recovers from its last state.
     pub(crate) could_recover: bool,
+    /// The failure with drift that earlier releases reported in its place. No file records it.
+    pub(crate) replaces: Option<Failure>,
 }
 
 /// The messages in flight that a run loses when faults stop.

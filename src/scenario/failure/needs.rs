@@ -79,6 +79,23 @@ impl SimulationSetting {
     }
 }
 
+/// The budget of a default check, in ten-thousandths. One above the default counts as that.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) struct CheckBudget(u16);
+
+impl CheckBudget {
+    pub(crate) const DEFAULT: CheckBudget = CheckBudget(10_000);
+
+    pub(crate) fn new(factor: f64) -> CheckBudget {
+        let parts = (factor * f64::from(Self::DEFAULT.0)).round() as u16;
+        CheckBudget(parts.clamp(1, Self::DEFAULT.0))
+    }
+
+    pub(crate) fn factor(self) -> f64 {
+        f64::from(self.0) / f64::from(Self::DEFAULT.0)
+    }
+}
+
 /// What only the check that has found a failure knows. A file has a marker for each.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Markers {
@@ -86,12 +103,16 @@ pub(crate) struct Markers {
     pub(crate) inputs: Option<u64>,
     /// The nodes that a short check has crashed, although `may_crash` excludes them.
     pub(crate) excluded_crashes: NodeBits,
+    /// Whether a short check has judged runs in which timers drift, although the scenario does not.
+    pub(crate) has_drift: bool,
     /// Whether a violation of `converges` needs the loss of the messages in flight.
     pub(crate) loses_in_flight: bool,
     pub(crate) later: LaterFaults,
     /// The number of runs that it took to find, if that exceeds the number of its own run.
     pub(crate) effort_to_find: Option<u64>,
     pub(crate) simulation: SimulationSetting,
+    /// Set if it was a default check, so that the scenario must also hold beyond its bounds.
+    pub(crate) default_check: Option<CheckBudget>,
 }
 
 impl Failure {
@@ -137,6 +158,9 @@ impl Failure {
         if self.lacks_crashes(&scenario) {
             scenario.to_mut().crash_only(self.markers.excluded_crashes.iter());
         }
+        if self.lacks_drift(&scenario) {
+            self.change_rules(scenario.to_mut(), |rules| rules.judges_drift = true);
+        }
         let may_lose = self.unrecovering().is_none_or(|run| run.loss != Loss::None);
         if self.recovery(&scenario).is_some() && may_lose {
             self.change_rules(scenario.to_mut(), |rules| rules.despite_loss = true);
@@ -152,7 +176,11 @@ impl Failure {
     ) -> Option<Scenario<P>> {
         let lacks_loss = self.lacks_loss_in_flight(scenario);
         let lacks_others = self.lacks_cuts(scenario) || self.lacks_later_faults(scenario);
-        if !lacks_loss && !lacks_others && !self.lacks_crashes(scenario) {
+        if !lacks_loss
+            && !lacks_others
+            && !self.lacks_crashes(scenario)
+            && !self.lacks_drift(scenario)
+        {
             return None;
         }
 
@@ -160,6 +188,9 @@ impl Failure {
         self.add_later_faults(&mut wider);
         if self.lacks_crashes(scenario) {
             wider.crash_only(self.markers.excluded_crashes.iter());
+        }
+        if self.lacks_drift(scenario) {
+            self.change_rules(&mut wider, |rules| rules.judges_drift = true);
         }
         if lacks_loss {
             self.change_rules(&mut wider, |rules| rules.despite_loss = true);
@@ -208,6 +239,11 @@ impl Failure {
         let is_excluded = |id: NodeId| id.index() < scenario.nodes && !scenario.can_crash(id);
         self.markers.excluded_crashes != NodeBits::default()
             && self.markers.excluded_crashes.iter().any(is_excluded)
+    }
+
+    fn lacks_drift<P: Protocol>(&self, scenario: &Scenario<P>) -> bool {
+        let rules = || self.recovery(scenario).and_then(Invariant::recovery_rules);
+        self.markers.has_drift && rules().is_some_and(|rules| rules.ignores_drift(scenario))
     }
 
     fn lacks_later_faults<P: Protocol>(&self, scenario: &Scenario<P>) -> bool {

@@ -16,7 +16,9 @@ use std::fmt::{self, Debug, Display};
 
 use crate::protocol::cuts::Cuts;
 use crate::protocol::{NodeId, Panic, Panicked, Protocol};
-use crate::scenario::failure::needs::{LaterFaults, Markers, NodeBits, SimulationSetting};
+use crate::scenario::failure::needs::{
+    CheckBudget, LaterFaults, Markers, NodeBits, SimulationSetting,
+};
 use crate::scenario::failure::{
     Cause, Context, Failure, Loss, PanicSource, Reason, Unrecovering, ViolationKind,
 };
@@ -48,6 +50,7 @@ const SIGNATURE: (&str, &str) = (" [signature ", "]");
 // Markers, in their order.
 const INPUTS: (&str, &str) = (" [random inputs ", "]");
 const EXCLUDED_CRASHES: (&str, &str) = (" [with crashes of ", "]");
+const DRIFT: [(bool, &str); 1] = [(true, " [with drift]")];
 /// It comes before the faults that follow it in time.
 const LOSS_IN_FLIGHT: [(bool, &str); 1] = [(true, " [with drops]")];
 const LATER_FAULTS: [(LaterFaults, &str); 2] = [
@@ -60,6 +63,7 @@ const SIMULATION: [(SimulationSetting, &str); 3] = [
     (SimulationSetting::InputsOnce, " [simulation: inputs once]"),
     (SimulationSetting::InputsRepeat, " [simulation: inputs repeat]"),
 ];
+const DEFAULT_CHECK: (&str, &str) = (" [found by check, budget ", "]");
 
 // Only earlier releases wrote these.
 const LEGACY_RECOVERY: &str = "once calm, ";
@@ -139,7 +143,7 @@ impl Failure {
         let plain = with_text(&self.reason.text);
 
         let is_former = REWORDED.iter().any(|(former, _)| self.reason.text.contains(former));
-        let is_read_back = Failure::from_saved(&self.invariant, &plain) == self.without_site();
+        let is_read_back = Failure::from_saved(&self.invariant, &plain) == self.as_saved();
         if is_read_back && (!is_former || self.is_signed()) {
             plain
         } else {
@@ -147,8 +151,12 @@ impl Failure {
         }
     }
 
-    fn without_site(&self) -> Failure {
+    /// Returns a copy without the facts that no file records.
+    fn as_saved(&self) -> Failure {
         let mut copy = self.clone();
+        if let Context::Recovery(run) = &mut copy.context {
+            run.replaces = None;
+        }
         if let Cause::Panic { site, .. } = &mut *copy.reason.cause {
             *site = None;
         }
@@ -228,12 +236,17 @@ impl Markers {
         if !ids.is_empty() {
             text += &format!("{}{}{}", EXCLUDED_CRASHES.0, ids.join(", "), EXCLUDED_CRASHES.1);
         }
+        text += marker(self.has_drift, &DRIFT);
         text += marker(self.loses_in_flight, &LOSS_IN_FLIGHT);
         text += marker(self.later, &LATER_FAULTS);
         if let Some(runs) = self.effort_to_find {
             text += &format!("{}{runs}{}", EFFORT.0, EFFORT.1);
         }
-        text + marker(self.simulation, &SIMULATION)
+        text += marker(self.simulation, &SIMULATION);
+        if let Some(budget) = self.default_check {
+            text += &format!("{}{}{}", DEFAULT_CHECK.0, budget.factor(), DEFAULT_CHECK.1);
+        }
+        text
     }
 }
 
@@ -387,13 +400,26 @@ fn take_markers(rest: &mut &str) -> Markers {
     }
     let nodes = |ids: &str| ids.split(", ").map(NodeId::parse_exact).collect::<Option<NodeBits>>();
 
+    let default_check = take_value(rest, DEFAULT_CHECK, |text| {
+        Some(CheckBudget::new(text.parse().ok()?)).filter(|it| it.factor().to_string() == text)
+    });
     let simulation = take_fixed(rest, &SIMULATION);
     let effort_to_find = take_value(rest, EFFORT, |runs| runs.parse().ok());
     let later = take_fixed(rest, &LATER_FAULTS);
     let loses_in_flight = take_fixed(rest, &LOSS_IN_FLIGHT);
+    let has_drift = take_fixed(rest, &DRIFT);
     let excluded_crashes = take_value(rest, EXCLUDED_CRASHES, nodes).unwrap_or_default();
     let inputs = take_hash(rest, INPUTS);
-    Markers { inputs, excluded_crashes, loses_in_flight, later, effort_to_find, simulation }
+    Markers {
+        inputs,
+        excluded_crashes,
+        has_drift,
+        loses_in_flight,
+        later,
+        effort_to_find,
+        simulation,
+        default_check,
+    }
 }
 
 /// Removes a marker with a value from the end of `rest`, if the value is valid.
@@ -425,7 +451,7 @@ fn take_recovery(rest: &mut &str) -> Option<Unrecovering> {
     }
     let before = rest.strip_suffix(COULD_RECOVER);
     *rest = before.unwrap_or(rest);
-    Some(Unrecovering { cuts, loss, ending, could_recover: before.is_some() })
+    Some(Unrecovering { cuts, loss, ending, could_recover: before.is_some(), replaces: None })
 }
 
 /// Removes [`recovery_words`] from the start of `rest`.
@@ -549,10 +575,12 @@ impl Recorded<'_> {
             return true;
         }
 
-        quoting == Quoting::Plain
-            && (recorded.may_become(found)
-                || without_lines(&reworded(&then)) == without_lines(&now)
-                || self.is_bundled && (restates_dump(&now, &then) || now == abbreviate(&then)))
+        let replaced = found.unrecovering().and_then(|run| run.replaces.as_ref());
+        replaced.is_some_and(|replaced| self.matches(replaced, abbreviate))
+            || quoting == Quoting::Plain
+                && (recorded.may_become(found)
+                    || without_lines(&reworded(&then)) == without_lines(&now)
+                    || self.is_bundled && (restates_dump(&now, &then) || now == abbreviate(&then)))
     }
 }
 

@@ -22,6 +22,9 @@ pub(crate) struct Fitted {
     /// The number of runs whose faults have stopped early for the budget of a check.
     spent_allowances: u64,
     has_skipped_ticks: bool,
+    /// The number of runs that had no request left for the progress goal.
+    excused_runs: u64,
+    has_changing_stall: bool,
     pub(crate) timers: TimerUse,
 }
 
@@ -38,6 +41,8 @@ impl Fitted {
             is_shortened: counts.get(Counter::ShortenedFaultPhases).total > 0,
             spent_allowances: counts.get(Counter::SpentAllowances).total,
             has_skipped_ticks: counts.get(Counter::SkippedTicks).total > 0,
+            excused_runs: counts.get(Counter::ExcusedRuns).total,
+            has_changing_stall: counts.get(Counter::ChangingStalls).total > 0,
             timers,
         }
     }
@@ -51,6 +56,8 @@ impl Fitted {
         self.is_shortened |= other.is_shortened;
         self.spent_allowances += other.spent_allowances;
         self.has_skipped_ticks |= other.has_skipped_ticks;
+        self.excused_runs += other.excused_runs;
+        self.has_changing_stall |= other.has_changing_stall;
         self.timers.merge(&other.timers);
     }
 
@@ -98,10 +105,28 @@ impl Fitted {
         let unfired = Some(self.timers.unfired()).filter(|kinds| !kinds.is_empty());
         let note =
             if scenario.profile().is_service { Note::UnendedSleeps } else { Note::UnfiredTimers };
-        shortened.into_iter().chain(self.skipped_ticks()).chain(unfired.map(note)).collect()
+        let excused =
+            scenario.storm.progress.as_ref().filter(|_| self.excused_runs > 0).map(|goal| {
+                let runs = pluralize(self.excused_runs, "run");
+                Note::Other(format!(
+                    "`{}` was not tested in {runs}: no request was left",
+                    goal.name
+                ))
+            });
+        [shortened, self.skipped_ticks(), excused, unfired.map(note)]
+            .into_iter()
+            .flatten()
+            .collect()
     }
 
-    pub(crate) fn skipped_ticks(&self) -> Option<Note> {
+    /// Returns the note on a stuck run that may only be counting down.
+    pub(crate) fn changing_stall(&self) -> Option<Note> {
+        let note = "the state still changed when the run was given up; if that is a long countdown, \
+                    give the goal more time with Goal::within";
+        self.has_changing_stall.then(|| Note::Other(note.to_string()))
+    }
+
+    fn skipped_ticks(&self) -> Option<Note> {
         self.has_skipped_ticks.then(|| {
             Note::Other(format!(
                 "some clock ticks were skipped: between two events, a simulated run checks the first \

@@ -50,6 +50,7 @@ use crate::simulate::campaign::runner::{KnownRun, Round, RunCost, Runner, sample
 use crate::simulate::campaign::sampler::{PacedRuns, RunKey, Sampler};
 use crate::simulate::campaign::sequel::Sequel;
 use crate::simulate::campaign::totals::{CampaignState, CampaignTotals, Resumed, chain_digest};
+use crate::simulate::counts::Counter;
 use crate::simulate::plan::Plan;
 use crate::simulate::plan::injectable::not_injected;
 use crate::simulate::plan::preset::Plans;
@@ -386,8 +387,7 @@ impl Simulation {
             (&self.evidence.violation, &scenario.storm.progress)
             && violation.invariant == goal.name
         {
-            // The goal may have held during them.
-            self.notes.extend(self.fitted.skipped_ticks());
+            self.notes.extend(self.fitted.changing_stall());
         }
         if scenario.runs_programs() {
             self.confirm(&runner.prepared, interrupt);
@@ -508,6 +508,10 @@ impl CampaignTotals {
             *all += times;
         }
         self.counts.add_round(counts);
+        let excused = counts.get(Counter::ExcusedRuns).total;
+        let ended = counts.known().map(|(_, runs)| runs).sum::<u64>() + excused;
+        let is_excused = excused > 0 && ended >= round.runs.len() as u64;
+        self.counts.add(Counter::ExcusedRounds, is_excused.into());
         self.unaccepted.intersect(unaccepted);
         results.measures.add(&outcome.measures);
         results.virtual_micros = (results.elapsed() + outcome.lasted).as_micros();
@@ -560,9 +564,12 @@ impl CampaignTotals {
             );
         }
         let only = campaign.only.as_deref();
+        let checks_progress = scenario.storm.progress.iter().any(|goal| campaign.checks(goal.name));
         missing.extend(self.unaccepted.unreached_by_runs(scenario, only));
         if results.runs == 0 {
             missing.push("a single run".to_string());
+        } else if self.counts.get(Counter::ExcusedRounds).total == results.runs {
+            missing.extend(untested_progress(scenario).filter(|_| checks_progress));
         }
         let mut omitted: Vec<Omission> = stopped.map(Omission::Stopped).into_iter().collect();
         if results.cut_short > 0 {
@@ -583,7 +590,7 @@ impl CampaignTotals {
         omitted.extend(scenario.impossible_cuts(only, &down));
         omitted.extend(self.counts.omission(&campaign.plans));
         if let Some(goal) = &scenario.storm.progress
-            && campaign.checks(goal.name)
+            && checks_progress
             && results.at_boundary > 0
         {
             let goal = goal.name.to_string();
@@ -636,6 +643,12 @@ pub(crate) fn sampled_properties(scenario: &AnyScenario) -> Vec<&'static str> {
     let (mut names, temporal) = (scenario.property_names(), scenario.temporal_names(None));
     names.retain(|name| !temporal.contains(name));
     names
+}
+
+/// Returns what a simulation has not reached if no request was left for its progress goal in any run.
+pub(crate) fn untested_progress(scenario: &AnyScenario) -> Option<String> {
+    let name = scenario.storm.progress.as_ref()?.name;
+    Some(format!("a request after faults stop, which `{name}` needs; give the clients more"))
 }
 
 /// Returns the omissions of the temporal property `only`, or of all.

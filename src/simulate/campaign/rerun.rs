@@ -104,15 +104,15 @@ impl Rerun {
         let mut patient = scenario.clone();
         let deadline = patient.storm.progress.as_mut().and_then(|goal| goal.deadline.take());
         if later == StallKind::Stuck && deadline.is_some() && patient.waits_for_slow_runs() {
-            let outcome = PreparedScenario::new(&patient).run(&self.plan, self.key(), Some(goal));
-            return StallKind::of(outcome, goal);
+            let prepared = PreparedScenario::new(&patient).with_clients_of(scenario);
+            return StallKind::of(prepared.run(&self.plan, self.key(), Some(goal)), goal);
         }
         later
     }
 
     fn later_under(&self, rules: RunRules, scenario: &AnyScenario, goal: &str) -> StallKind {
-        let run = |scenario| {
-            let prepared = PreparedScenario::with_rules(scenario, rules);
+        let run = |variant| {
+            let prepared = PreparedScenario::with_rules(variant, rules).with_clients_of(scenario);
             prepared.execute(&self.plan, self.key(), Some(goal), RecordLevel::Nothing, None).0
         };
         let stall = if scenario.waits_for_slow_runs() { run(scenario).stall } else { None };

@@ -3,11 +3,11 @@
 use crate::protocol::{ClientId, NodeId, Span};
 use crate::scenario::clients::ClientRule;
 use crate::simulate::plan::idle::SHORTEST_GAP;
-use crate::simulate::run::Run;
 use crate::simulate::run::event_queue::SimEvent;
 use crate::simulate::run::random_clients::RandomClients;
 use crate::simulate::run::sessions::Sessions;
-use crate::simulate::{Plan, RunKey};
+use crate::simulate::run::{PreparedScenario, Run};
+use crate::simulate::{Plan, RunKey, Tally};
 use crate::system::Unaccepted;
 use crate::system::untyped::AnyScenario;
 use crate::system::untyped::numbered_cluster::{AnyRequest, ClusterEvent};
@@ -15,9 +15,19 @@ use crate::util::random::{below, chance, exponential};
 
 /// The maximum mean think time after faults stop.
 pub(super) const HEALED_THINK: Span = Span::millis(200);
+/// That mean also fits this many times into the time for the progress goal.
+const THINKS_PER_DEADLINE: u64 = 100;
 
 /// The most generated requests in one burst.
 const MAX_GENERATED_BURST: u32 = 64;
+
+/// Returns the maximum mean think time after faults stop.
+pub(super) fn healed_think(scenario: &AnyScenario) -> Span {
+    match scenario.has_eager_clients() {
+        true => HEALED_THINK.min(scenario.storm.progress_timeout() / THINKS_PER_DEADLINE),
+        false => HEALED_THINK,
+    }
+}
 
 /// The clients of a run.
 pub(super) struct Clients {
@@ -32,10 +42,12 @@ pub(super) struct Clients {
     pub(super) unaccepted: Unaccepted,
     /// Whether they may send bursts.
     has_uneven_load: bool,
+    healed_think: Span,
 }
 
 impl Clients {
-    pub(super) fn new(scenario: &AnyScenario, plan: &Plan, key: RunKey) -> Clients {
+    pub(super) fn new(prepared: &PreparedScenario<'_>, plan: &Plan, key: RunKey) -> Clients {
+        let scenario = prepared.scenario;
         let config = &scenario.storm;
         let sessions = Sessions::new(config, plan, key.streams());
         let random = RandomClients::new(scenario, plan.workload.clients, key.streams());
@@ -53,6 +65,15 @@ impl Clients {
             acceptors: Vec::new(),
             unaccepted: Unaccepted::of_simulation(scenario),
             has_uneven_load: scenario.profile().has_uneven_load,
+            healed_think: prepared.healed_think,
+        }
+    }
+
+    /// Whether every client has found that it has no further request.
+    pub(super) fn are_done(&self) -> bool {
+        match &self.sessions {
+            Some(sessions) => sessions.are_done(),
+            None => self.cursors.iter().all(|cursor| cursor.is_done),
         }
     }
 
@@ -69,6 +90,10 @@ pub(in crate::simulate) struct ClientCursor {
     pub(in crate::simulate) request: u32,
     /// When a node last accepted the request, if one has.
     pub(super) accepted_at: Option<u64>,
+    /// The number of [losses](Run::losses) at that time.
+    losses: u64,
+    /// Whether it has run out of requests.
+    is_done: bool,
     /// The last request that no node would accept, and the number of steps at that time.
     refused: Option<(u32, u64)>,
     /// The number of requests that it has given up.
@@ -106,6 +131,18 @@ impl Run<'_> {
         self.think(client);
     }
 
+    /// Called when faults stop.
+    pub(super) fn wake_clients(&mut self) {
+        for client in (0..self.clients.cursors.len()).map(|index| ClientId(index as u8)) {
+            if !self.scenario.has_eager_clients() {
+                self.think(client);
+            } else if self.clients.sessions.as_ref().is_none_or(|it| it.may_ask(self.plan, client))
+            {
+                self.schedule(client, self.now);
+            }
+        }
+    }
+
     /// Schedules the client's next request after a random think time.
     pub(super) fn think(&mut self, client: ClientId) {
         if self.clients.sessions.is_some() {
@@ -140,7 +177,7 @@ impl Run<'_> {
         if self.in_fault_phase {
             return span;
         }
-        span.min(HEALED_THINK * self.deadline.slowdown())
+        span.min(self.clients.healed_think * self.deadline.slowdown())
     }
 
     /// Schedules the client's next action, replacing the previous one.
@@ -158,7 +195,7 @@ impl Run<'_> {
         if let Some(since) = self.clients.cursors[usize::from(client.0)].accepted_at
             && self.clients.rule == ClientRule::Waits
         {
-            if !self.is_overdue(since) {
+            if !self.is_overdue(client, since) {
                 return self.think(client);
             }
             self.metrics.on_give_up(client, self.now);
@@ -167,12 +204,16 @@ impl Run<'_> {
         }
         let request = self.current_request(client);
         if !self.find_acceptors(client, request) {
+            self.clients.cursors[usize::from(client.0)].is_done = true;
             return;
         }
         self.metrics.on_request(client, self.now);
         self.think(client);
         if let Some(node) = self.pick_acceptor() {
-            self.clients.cursors[usize::from(client.0)].accepted_at = Some(self.now);
+            let before = self.clients.cursors[usize::from(client.0)].accepted_at.replace(self.now);
+            if before.is_none() || self.clients.rule == ClientRule::Continues {
+                self.accept_request(client);
+            }
             if self.clients.rule == ClientRule::Continues {
                 self.next_request(client);
             }
@@ -224,10 +265,28 @@ impl Run<'_> {
         exists
     }
 
+    /// Called before a node gets a request that is no retry.
+    pub(super) fn accept_request(&mut self, client: ClientId) {
+        self.clients.cursors[usize::from(client.0)].losses = self.losses();
+        self.await_progress();
+    }
+
+    /// Returns the number of faults so far that can lose a request. Delays cannot.
+    fn losses(&self) -> u64 {
+        let Tally { lost, cut, crashes, .. } = self.outcome.tally;
+        lost + cut + crashes + u64::from(self.network.forgery_rate.is_some())
+    }
+
     /// Returns whether a client that never retries gives up a request that was accepted at `since`.
     /// Otherwise one lost request would make the run miss its progress goal.
-    pub(super) fn is_overdue(&self, since: u64) -> bool {
-        self.now > since.max(self.faults.end.as_micros()) + self.deadline.length.as_micros() / 4
+    pub(super) fn is_overdue(&self, client: ClientId, since: u64) -> bool {
+        let losses = self.losses();
+        // An earlier fault may have left a deposed leader, but such a request is more likely just slow.
+        let wait = match losses > self.clients.cursors[usize::from(client.0)].losses {
+            true => self.deadline.length / 4,
+            false => self.recovery_time() / 2,
+        };
+        losses > 0 && self.now > since.max(self.faults.end.as_micros()) + wait.as_micros()
     }
 
     /// Picks a random node among those that accept the current request and are not paused.

@@ -16,7 +16,7 @@ use crate::util::lists::map_vec;
 /// The most ticks of one clock that are checked between two events.
 pub(in crate::simulate) const CHECKED_TICKS: u64 = 1_000;
 /// In the budget of a check, this many ticks in a row count as one step.
-const TICKS_PER_STEP: u64 = 8;
+pub(super) const TICKS_PER_STEP: u64 = 8;
 
 pub(super) struct ClockTicks {
     /// If not set, a clock advances only when a handler reads it.
@@ -42,7 +42,7 @@ impl ClockTicks {
         ClockTicks {
             when_idle,
             next_at: if when_idle { 0 } else { u64::MAX },
-            max_checked: CHECKED_TICKS,
+            max_checked: if prepared.rules.skips_ticks { CHECKED_TICKS } else { u32::MAX.into() },
             skipped: 0,
             late: Vec::new(),
         }

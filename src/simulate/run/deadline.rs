@@ -12,6 +12,7 @@ use crate::simulate::plan::strategy::PlanStrategy;
 use crate::simulate::plan::time_scale::Delays;
 use crate::simulate::plan::traits::RunTraits;
 use crate::simulate::run::{PreparedScenario, Run};
+use crate::system::untyped::AnyWorld;
 
 /// A run is stuck if it makes no progress in this many times its timeout.
 pub(in crate::simulate) const TIMEOUT_FACTOR: u64 = 10;
@@ -27,7 +28,9 @@ pub(in crate::simulate) struct MissedTimeout {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(in crate::simulate) struct Stall {
     pub(in crate::simulate) missed: MissedTimeout,
-    pub(super) waited: Span,
+    waited: Span,
+    /// Whether the state of a node has changed since the recovery phase last grew.
+    is_changing: bool,
 }
 
 impl Stall {
@@ -59,6 +62,8 @@ pub(super) struct Deadline {
     /// The longest timeout that the model counts in ticks, once it has been needed.
     counted_timeout: Option<Span>,
     missed: Option<MissedTimeout>,
+    /// The nodes when the phase last grew, if it has.
+    extended_in: Option<AnyWorld>,
     /// Whether the nodes satisfied the goal when faults stopped.
     holds_at_start: bool,
     /// When the goal was reached, if that was before the last event.
@@ -82,6 +87,7 @@ impl Deadline {
             fault_steps: 0,
             counted_timeout: None,
             missed: None,
+            extended_in: None,
             holds_at_start: false,
             reached_at: None,
             stall: None,
@@ -140,6 +146,20 @@ impl Run<'_> {
         *self.deadline.missed.get_or_insert(now)
     }
 
+    pub(super) fn stall(&self, missed: MissedTimeout) -> Stall {
+        let is_changing = self.deadline.extended_in.as_ref().is_some_and(|before| {
+            let now = self.cluster.world(&[]);
+            before.nodes.iter().zip(&now.nodes).any(|(before, now)| before.state != now.state)
+        });
+        Stall { missed, waited: self.deadline.length, is_changing }
+    }
+
+    /// Returns the time after faults stop that the run certainly has.
+    pub(super) fn recovery_time(&self) -> Span {
+        let factor = if self.scenario.waits_for_slow_runs() { TIMEOUT_FACTOR } else { 1 };
+        self.deadline.length.max(self.deadline.initial_length * factor)
+    }
+
     fn until_stuck(&mut self) -> Wait {
         let timeout = self.miss_timeout().timeout;
         let shortest = DEFAULT_PHASE * TIMEOUT_FACTOR;
@@ -178,6 +198,7 @@ impl Run<'_> {
         let extends = length < most && (length < least || steps < self.scenario.stretched_steps());
         if extends {
             self.deadline.length = most.min(length * 2);
+            self.deadline.extended_in = Some(self.cluster.world(&[]));
             // This run seems to stall, which is worth more steps than the others get.
             self.limits.steps = self.scenario.storm.steps;
         }
@@ -197,6 +218,8 @@ impl Run<'_> {
     pub(super) fn count_recovery(&self, counts: &mut Counts) {
         let Deadline { length, initial_length, fault_steps, holds_at_start, reached_at, .. } =
             self.deadline;
+        let is_changing = self.deadline.stall.is_some_and(|stall| stall.is_changing);
+        counts.add(Counter::ChangingStalls, is_changing.into());
         if length > initial_length {
             counts.add(Counter::LongestRecovery, length.as_micros());
         }

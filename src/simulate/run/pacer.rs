@@ -60,6 +60,7 @@ impl PreparedScenario<'_> {
             only,
             RecordLevel::Nothing,
         );
+        self.with_all_ticks(&mut result, &plan, key, only, RecordLevel::Nothing);
         (plan, result)
     }
 }

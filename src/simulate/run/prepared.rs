@@ -1,7 +1,13 @@
 //! The entry point of a run: a scenario that is prepared once, and then executes any number of plans.
 
+use std::sync::{Arc, OnceLock};
+
+use crate::protocol::Span;
+use crate::simulate::counts::Counter;
 use crate::simulate::run::Run;
 use crate::simulate::run::allowance::{Allowance, RunLimits};
+use crate::simulate::run::clients::healed_think;
+use crate::simulate::run::clock_ticks::TICKS_PER_STEP;
 use crate::simulate::run::outcome::{RunOutcome, RunResult};
 use crate::simulate::run::recovery_check::{CheckedTick, RecoveryCheck};
 use crate::simulate::run::stalls::RunRules;
@@ -20,6 +26,10 @@ pub(crate) struct PreparedScenario<'a> {
     /// Whether to abandon a run of machines with a storm of messages. A saved run is never abandoned.
     pub(in crate::simulate) ends_storms: bool,
     pub(super) rules: RunRules,
+    /// The maximum mean think time after faults stop.
+    pub(super) healed_think: Span,
+    /// Whether the event of the progress goal recurs without requests, once a run has asked.
+    pub(super) goal_recurs: Arc<OnceLock<bool>>,
 }
 
 impl<'a> PreparedScenario<'a> {
@@ -36,7 +46,14 @@ impl<'a> PreparedScenario<'a> {
             allowance: None,
             ends_storms: false,
             rules,
+            healed_think: healed_think(scenario),
+            goal_recurs: Arc::default(),
         }
+    }
+
+    /// Returns it with the clients of a scenario that has another deadline.
+    pub(in crate::simulate) fn with_clients_of(self, scenario: &AnyScenario) -> Self {
+        PreparedScenario { healed_think: healed_think(scenario), ..self }
     }
 
     /// Executes one run of `plan`. `key` has the seed and the run number. The run ends at the
@@ -73,7 +90,39 @@ impl<'a> PreparedScenario<'a> {
         let (mut result, recovery) = run.finish();
         let shorter =
             self.check_within_constraint(&mut result.outcome, recovery, plan, key, only, level);
-        (result, shorter.unwrap_or_else(|| cluster.journal()))
+        let repeated = self.with_all_ticks(&mut result, plan, key, only, level);
+        (result, repeated.or(shorter).unwrap_or_else(|| cluster.journal()))
+    }
+
+    /// Repeats a failing run without skipping ticks, if one of those could have ended it. Replaces
+    /// `result`, and returns the steps.
+    pub(super) fn with_all_ticks(
+        &self,
+        result: &mut RunResult,
+        plan: &Plan,
+        key: RunKey,
+        only: Option<&str>,
+        level: RecordLevel,
+    ) -> Option<Journal> {
+        let (scenario, skipped) = (self.scenario, result.counts.get(Counter::SkippedTicks).total);
+        let may_have_progressed = result.stall.is_some() && !scenario.has_progress_event();
+        let may_have_ended = scenario.boundary.is_some() || may_have_progressed;
+        if skipped == 0 || result.outcome.failure.is_none() || !may_have_ended {
+            return None;
+        }
+        if skipped / TICKS_PER_STEP > scenario.storm.steps {
+            (result.outcome.failure, result.stall, result.outcome.cut_short) = (None, None, true);
+            return None;
+        }
+
+        let prepared = PreparedScenario {
+            max_steps: self.max_steps,
+            healed_think: self.healed_think,
+            ..PreparedScenario::with_rules(scenario, RunRules { skips_ticks: false, ..self.rules })
+        };
+        let (repeated, journal) = prepared.execute(plan, key, only, level, None);
+        *result = repeated;
+        Some(journal)
     }
 
     /// Checks recovery in the last state within the constraint, if a run left it unchecked. On a

@@ -5,7 +5,6 @@ use crate::scenario::audit::RunStatus;
 use crate::scenario::{Failure, Reason};
 use crate::simulate::Tally;
 use crate::simulate::run::Run;
-use crate::simulate::run::deadline::Stall;
 use crate::system::untyped::numbered_cluster::ClusterEvent;
 
 /// What the audit of a cluster, which replaces the progress goal, has seen.
@@ -54,7 +53,7 @@ impl Run<'_> {
             })
         };
         if reason.is_some() {
-            self.deadline.stall = Some(Stall { missed, waited: self.deadline.length });
+            self.deadline.stall = Some(self.stall(missed));
         }
         self.outcome.failure =
             reason.map(|text| Failure::of(self.scenario, progress.name, Reason::stated(text)));

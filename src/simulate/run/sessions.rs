@@ -103,6 +103,20 @@ impl Sessions {
         self.sessions[usize::from(client.0)].number = number;
     }
 
+    pub(super) fn are_done(&self) -> bool {
+        self.sessions.iter().all(|session| session.done)
+    }
+
+    /// Returns whether a session or an arrival queue may act at any time. A retry keeps the schedule
+    /// that a written plan gives it.
+    pub(super) fn may_ask(&self, plan: &Plan, client: ClientId) -> bool {
+        match self.sessions.get(usize::from(client.0)) {
+            Some(Session { request: Some(_), .. }) => plan.workload.retries.is_none(),
+            Some(session) => plan.workload.arrivals.is_none() && !session.done,
+            None => true,
+        }
+    }
+
     /// Returns the queue that `client` stands for, or `None` if it is a session.
     fn queue(&self, client: ClientId) -> Option<usize> {
         usize::from(client.0).checked_sub(self.sessions.len())
@@ -196,7 +210,7 @@ impl Run<'_> {
             self.sessions().sessions[session].request
             && self.clients.rule == ClientRule::Waits
         {
-            if !self.is_overdue(since) {
+            if !self.is_overdue(client, since) {
                 let next = self.next_try(session);
                 return self.schedule(client, next);
             }
@@ -276,6 +290,7 @@ impl Run<'_> {
         self.metrics.on_queued_request(client, queued_at, now);
         let node = self.pick_acceptor();
         let state = &mut self.sessions().sessions[session];
+        let is_retry = state.request.is_some_and(|request| request.accepted_at.is_some());
         if let Some(request) = &mut state.request {
             request.tries += 1;
             request.accepted_at = request.accepted_at.or(node.map(|_| now));
@@ -283,6 +298,9 @@ impl Run<'_> {
         let next = self.next_try(session);
         self.schedule(client, next);
         let Some(node) = node else { return };
+        if !is_retry {
+            self.accept_request(client);
+        }
         if self.clients.rule == ClientRule::Continues {
             self.complete_request(session);
         }

@@ -13,14 +13,16 @@ pub(in crate::simulate) struct RunRules {
     pub(super) ticks_when_idle: bool,
     /// If not set, a run ends at its timeout even if it has no deadline.
     pub(super) waits_until_stuck: bool,
+    /// If not set, every tick of a long idle stretch is checked.
+    pub(super) skips_ticks: bool,
 }
 
 impl RunRules {
     pub(in crate::simulate) const CURRENT: RunRules =
-        RunRules { ticks_when_idle: true, waits_until_stuck: true };
+        RunRules { ticks_when_idle: true, waits_until_stuck: true, skips_ticks: true };
     /// Earlier releases also decided by these.
     pub(in crate::simulate) const SAVED: RunRules =
-        RunRules { ticks_when_idle: false, waits_until_stuck: false };
+        RunRules { ticks_when_idle: false, waits_until_stuck: false, skips_ticks: true };
 
     pub(in crate::simulate) fn matter_to(scenario: &AnyScenario) -> bool {
         scenario.waits_for_slow_runs()

@@ -9,6 +9,7 @@ use crate::system::Replayed;
 use crate::system::untyped::AnyScenario;
 use crate::testing::progress::print_uncaptured;
 use crate::testing::regression::folder::{Objection, SavedFile, TestObservers};
+use crate::util::lists::distinct;
 use crate::util::words::pluralize;
 
 /// Checks each file in its scenario.
@@ -45,7 +46,8 @@ fn check_fix(fix: &FixRequest<'_>, all: &[SavedFile<'_>]) -> Vec<Objection> {
 
     if objections.is_empty() && !passed.is_empty() {
         passed.iter().for_each(|((saved, kept), judgement)| print_pass(saved, kept, judgement));
-        print_assumptions(fix.declared);
+        let remarks = passed.iter().flat_map(|(_, judgement)| judgement.remarks.iter().cloned());
+        print_assumptions(fix.declared, remarks.collect());
     }
     objections
 }
@@ -65,9 +67,10 @@ fn print_pass(
 }
 
 /// A file does not record every assumption, so a narrower one may be the only fix.
-fn print_assumptions(declared: &AnyScenario) {
+fn print_assumptions(declared: &AnyScenario, mut remarks: Vec<String>) {
     eprintln!("scenario `{}`: {}", declared.name, declared.in_words().join("; "));
-    scenario_notes(declared).iter().for_each(|note| eprintln!("note: {note}"));
+    remarks.extend(scenario_notes(declared));
+    distinct(remarks).iter().for_each(|note| eprintln!("note: {note}"));
 }
 
 #[inline]

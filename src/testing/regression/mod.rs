@@ -51,7 +51,8 @@ pub fn assert_reproduces<P: Saved>(folder: impl AsRef<Path>, scenarios: &[Scenar
 ///
 /// A replay that violates nothing proves little: any refactoring can derail a trace. So the
 /// violation is looked for again, as [`Recheck`] describes. The assertion passes only if exhaustive
-/// searches rule it out. If the scenario is too large for that, or the file is a stalled run,
+/// searches rule it out, and for a file from [`Scenario::check`], if that check passes too. If the
+/// scenario is too large for a proof, or the file is a stalled run,
 /// accept a sample with [`assert_fixed_with`].
 ///
 /// # Panics

@@ -48,6 +48,9 @@ fn objection(saved: &SavedFile<'_>, timer_type: &'static str) -> Option<Objectio
     };
 
     let mut text = format!("{name}: {change}{advice}");
+    if matches!(replay, Replayed::RanToEnd) {
+        text.extend(file.former_cause(scenario).map(|cause| format!("\nnote: {cause}")));
+    }
     if saved.is_outdated {
         text += "\nnote: the file's configuration is outdated, and the scenario has supplied parts of it";
     }

@@ -58,11 +58,11 @@ fn simulation_digests_never_change() {
 }
 
 const GOLDEN: [(&str, &str, Sampler, &str, u64); 5] = [
-    ("raft", "storm", Sampler::Timed, "8ce55d92edab1e95", 68_387),
-    ("raft", "storm-5", Sampler::Timed, "3033ef9b96e52ee2", 131_611),
-    ("lock", "storm", Sampler::Timed, "64cc5f402fe35400", 7_347),
-    ("raft", "storm", Sampler::Both, "b437859dd3f70097", 139_073),
-    ("lock", "storm", Sampler::Both, "6b74ea0e636d38e0", 19_609),
+    ("raft", "storm", Sampler::Timed, "fe0f2067f6969044", 68_434),
+    ("raft", "storm-5", Sampler::Timed, "e4f3d072b6f2d893", 131_596),
+    ("lock", "storm", Sampler::Timed, "a572e0112f5fd17b", 7_338),
+    ("raft", "storm", Sampler::Both, "254576102aa211b2", 139_381),
+    ("lock", "storm", Sampler::Both, "c5c9c8cae142e8b6", 19_591),
 ];
 
 #[test]

@@ -206,5 +206,5 @@ fn many_initial_states_are_listed_only_a_few_times() {
 
 #[test]
 fn a_system_without_an_initial_state_says_so() {
-    pin(&Scenario::of("halves", Halves(0)).never_deadlocks().explore().verdict);
+    pin(&Scenario::of("halves", Halves(0)).never_deadlocks().validate().unwrap_err());
 }

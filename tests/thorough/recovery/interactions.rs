@@ -365,11 +365,12 @@ fn a_timer_that_is_far_longer_than_another_needs_no_large_search() {
 }
 
 #[test]
-fn a_violation_says_if_it_needs_timers_to_drift() {
+fn a_run_that_needs_timers_to_drift_is_no_violation() {
     for (heartbeat, needs_drift) in [(150, false), (1_000, true)] {
         let checked = watchdog([100, heartbeat], 3, true).explore();
-        checked.assert_violates("done");
-        assert_eq!(checked.facts().notes.contains(&Note::DriftingTimers("done")), needs_drift);
+        assert_eq!(checked.verdict.holds(), needs_drift, "{}", checked.verdict);
+        assert_eq!(checked.counterexample.is_none(), needs_drift);
+        assert_eq!(checked.facts().notes.contains(&Note::ReliesOnDelays("done")), needs_drift);
     }
 }
 

@@ -5,6 +5,7 @@ mod assumptions;
 mod brute_force;
 mod convergence;
 mod cuts;
+mod drift;
 mod in_flight;
 mod interactions;
 mod liveness_bounds;

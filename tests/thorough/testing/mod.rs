@@ -4,6 +4,7 @@ mod assertions;
 mod early_timeouts;
 mod edits;
 mod folder;
+pub mod half_fixes;
 mod regressions;
 pub mod ring;
 mod setters;

@@ -197,7 +197,10 @@ impl<P: Saved> Case<P> {
             scenario.check_using(&repeats.into_iter().fold(options, CheckOptions::repeats))
         };
 
-        let mut edits = vec![self.disguised.clone(), self.buggy.clone().depth(1)];
+        // The last two only move the bug beyond the bounds.
+        let mut shallow = self.buggy.clone().depth(2);
+        shallow.goals.clear();
+        let mut edits = vec![self.disguised.clone(), self.buggy.clone().depth(1), shallow];
         if let Some(correct) = &self.correct {
             // Without a limit on depth, a missed goal would cost the whole default budget.
             let never = Goal::nodes("never", "A fix has ruled it out.", |_, _| false);
@@ -205,9 +208,9 @@ impl<P: Saved> Case<P> {
         }
         let effort = Recheck::default().states([3, 300][self.seed as usize % 2]).runs(5);
         for (index, edit) in edits.iter().enumerate() {
-            if passes(|| {
-                assert_fixed_with(&folder, std::slice::from_ref(edit), effort.accept_sample())
-            }) {
+            let accepts =
+                |effort| passes(|| assert_fixed_with(&folder, std::slice::from_ref(edit), effort));
+            if accepts(effort.accept_sample()) || accepts(effort.states(5_000)) {
                 let is_enough = |budget| passes(|| check(edit, budget).assert_no_violation());
                 assert!([0.01, 0.1, 1.0].into_iter().any(is_enough), "edit {index} is accepted");
             }

@@ -12,7 +12,6 @@ use splitbrain::engine::{Replay, replay};
 use splitbrain::explain::render;
 use splitbrain::explore::{ExploreOptions, Limits};
 use splitbrain::play::Play;
-use splitbrain::report::Note;
 use splitbrain::simulate::Sampler;
 use splitbrain::testing::{CheckOptions, Checked, Recheck, SimulationOptions, assert_fixed_with};
 use splitbrain::{Links, Verdict};
@@ -84,12 +83,8 @@ fn irrelevant_changes_keep_the_verdict<N: Network>() {
             let mut keeps = |name, change: &dyn Fn(&mut System<N>)| {
                 laws.keeps_verdict(name, before, &explore(&system.changed(change)));
             };
-            // The exception: a run that needs timers to drift from their delays is tried only within
-            // `overtaken` timeouts, and those of the extra node count too.
-            if !before.facts().notes.contains(&Note::DriftingTimers(PROPERTY)) {
-                let period = random.pick(&[50, 100, 300, 2_000]);
-                keeps("a node that only ticks", &|system| system.ring.ticker = Some(period));
-            }
+            let period = random.pick(&[50, 100, 300, 2_000]);
+            keeps("a node that only ticks", &|system| system.ring.ticker = Some(period));
             let limit = random.pick(&[2, u32::MAX]);
             keeps("a counter", &|system| system.ring.counter_limit = limit);
             keeps("a true invariant", &|system| system.has_true_invariant = true);

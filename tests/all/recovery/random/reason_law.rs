@@ -20,7 +20,7 @@ const PLAIN: &str = "PLAIN";
 
 /// Every marker, and every wording that a release has read. They name no node of a ring, because the
 /// shrinker first tries the steps of the nodes that a reason names.
-const TEXTS: [&str; 36] = [
+const TEXTS: [&str; 38] = [
     "lost [with restarts]",
     "lost [with drops]",
     "lost [with restarts] [with drops]",
@@ -30,6 +30,8 @@ const TEXTS: [&str; 36] = [
     "lost [simulation: off]",
     "lost [simulation: inputs once]",
     "lost [simulation: inputs repeat]",
+    "lost [with drift]",
+    "lost [found by check, budget 1]",
     "lost [signature 0123456789abcdef]",
     "lost; it could recover, but nothing forces it to",
     "[text] lost [end of text]",

@@ -190,11 +190,10 @@ fn skipped_ticks_do_not_jump_over_the_constraint() {
 }
 
 #[test]
-fn a_stall_says_that_ticks_were_skipped() {
+fn a_goal_that_holds_for_one_skipped_tick_is_reached() {
     let brief = Goal::<Lease>::node("brief", "A moment.", |node| node.clock == Some(15_000));
     let mut scenario = base(true, None).simulation(SimulationConfig::default().progress(brief));
     scenario.clocks.tick = 1.ms();
     let checked = scenario.simulate_using(&runs(1).plan(Plan::fault_free(1.s())));
-    checked.assert_violates("brief");
-    assert!(notes(&checked).contains("ticks were skipped"));
+    checked.assert_holds();
 }

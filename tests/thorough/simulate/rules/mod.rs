@@ -3,6 +3,7 @@
 mod clients;
 mod clocks;
 mod deadlines;
+mod progress;
 
 use splitbrain::testing::{Checked, SimulationOptions};
 use splitbrain::{NodeId, Saved};

@@ -1,0 +1,139 @@
+//! Decides whether a run that overtake counts allow also shows a failure with the declared delays.
+
+use std::collections::BTreeSet;
+
+use splitbrain_invariants::interrupt;
+
+use crate::recovery::interned::{InFlightFate, Key, NodeAction, WorldStep};
+use crate::recovery::timing::TimerModel;
+use crate::recovery::{
+    FIRST_ANALYSIS, Origin, OriginResult, OriginVisitor, Recovery, RecoverySize, UNDECIDED_STATES,
+};
+
+/// The most rounds of a loop that are followed. Timers with similar periods keep their order for many.
+const MAX_ROUNDS: usize = 10_000;
+/// The number of states that are expanded before the first look for a recovered one.
+const FIRST_LOOK: usize = 16;
+
+/// The steps of a run, as far as its timers are concerned.
+#[derive(Default)]
+pub(super) struct Schedule {
+    steps: Vec<TimedStep>,
+    /// The index of the step from which the run repeats forever.
+    loop_start: Option<usize>,
+}
+
+struct TimedStep {
+    before: Key,
+    action: NodeAction,
+    /// The id of its change to the timers, if there is one.
+    timers: Option<u32>,
+}
+
+impl Schedule {
+    pub(super) fn push(&mut self, before: Key, step: &WorldStep) {
+        let action = (step.node, step.action);
+        self.steps.push(TimedStep { before, action, timers: step.timers });
+    }
+
+    pub(super) fn len(&self) -> usize {
+        self.steps.len()
+    }
+
+    /// Returns the state before the step with this index, if there is such a step.
+    pub(super) fn state(&self, index: usize) -> Option<&Key> {
+        self.steps.get(index).map(|step| &step.before)
+    }
+
+    /// Returns the states before the steps from `first` on.
+    pub(super) fn states_from(&self, first: usize) -> Vec<Key> {
+        self.steps[first..].iter().map(|step| step.before.clone()).collect()
+    }
+
+    pub(super) fn repeat_from(&mut self, first: usize) {
+        self.loop_start = Some(first);
+    }
+}
+
+impl Recovery<'_> {
+    /// Returns whether the current model of timers has runs that do not count.
+    pub(crate) fn has_ignored_drift(&self) -> bool {
+        let parts = &self.graph.parts;
+        parts.timings.model() == TimerModel::Counted && parts.rules.ignores_drift(parts.scenario)
+    }
+
+    /// Returns whether a run that does not recover may owe that to drift. It does not if it keeps the
+    /// delays, or does so up to a state from which no order of timeouts recovers. The search for such an
+    /// order ends after about `max` states.
+    ///
+    /// This discards the states of the graph.
+    pub(super) fn may_need_drift(&mut self, run: &Schedule, max: usize) -> bool {
+        self.has_ignored_drift()
+            && self.first_early_timeout(run).is_some_and(|state| self.may_recover(state, max))
+    }
+
+    /// Returns the first state in which the run fires a timer although another is due before it.
+    pub(super) fn first_early_timeout<'r>(&mut self, run: &'r Schedule) -> Option<&'r Key> {
+        self.graph.restart(TimerModel::Exact);
+        let parts = &mut self.graph.parts;
+        let mut timing = parts.initial_timing(run.state(0)?);
+        let (prefix, cycle) = run.steps.split_at(run.loop_start.unwrap_or(run.len()));
+
+        let mut seen = BTreeSet::new();
+        for steps in std::iter::once(prefix).chain(std::iter::repeat_n(cycle, MAX_ROUNDS)) {
+            for TimedStep { before, action, timers } in steps {
+                interrupt::poll();
+                let mut key = before.clone();
+                key[parts.timing_index()] = timing;
+                if action.1.fires() && !parts.actions(&key).contains(action) {
+                    return Some(before);
+                }
+                timing = parts.timing_after(&key, action.1, *timers);
+            }
+            if !seen.insert(timing) {
+                return None;
+            }
+        }
+        cycle.first().map(|step| &step.before)
+    }
+
+    /// Returns `false` if a search of about `max` states shows that no run from `state` recovers.
+    fn may_recover(&mut self, state: &[u32], max: usize) -> bool {
+        let graph = &mut self.graph;
+        let origin = &|visit: &mut OriginVisitor<'_>| visit((0, 0), Origin::Interned(state));
+        let limit = &mut |size: RecoverySize| (size.states > max).then(String::new);
+        loop {
+            graph.restart(TimerModel::Ordered);
+            let mut searched = graph.set_origins(origin, InFlightFate::Delivered, limit);
+            while !graph.is_complete() && !graph.parts.terms.merged_wrongly() && searched.is_ok() {
+                searched = graph.expand(graph.expanded.max(FIRST_LOOK), limit);
+                if graph.has_recovering_step() {
+                    return true;
+                }
+            }
+            if !graph.parts.terms.merged_wrongly() {
+                return searched.is_err() || graph.cut_off.is_some();
+            }
+        }
+    }
+
+    /// Whether a small search shows that only drift has left the runs from `origin` undecided.
+    pub(crate) fn is_decided_by_delays(&mut self, origin: Origin<'_>) -> bool {
+        let max = self.limit_for_loops(UNDECIDED_STATES);
+        matches!(self.search_from(self.cases(), origin, max), Ok(OriginResult::Recovers))
+    }
+
+    /// Whether a small search shows that every run from `origin` recovers if timers keep their delays.
+    pub(super) fn passes_without_drift(&mut self, origin: Origin<'_>) -> bool {
+        let parts = &self.graph.parts;
+        if !parts.rules.has_drift(parts.scenario) {
+            return false;
+        }
+        // The limits of the search depend on the delays that are known.
+        self.sample(self.cases(), origin);
+        let limit = &mut |size: RecoverySize| (size.states > FIRST_ANALYSIS).then(String::new);
+        let origin = &|visit: &mut OriginVisitor<'_>| visit((0, 0), origin);
+        let exact = self.search_with(TimerModel::Exact, self.cases(), origin, limit);
+        exact.is_ok_and(|(_, analysis)| self.passes(&analysis)) && self.flushed_soundly()
+    }
+}
