@@ -237,6 +237,11 @@ impl<P: Protocol> Outbox<P> {
         })
     }
 
+    /// Returns whether the scenario gives this node a clock, so that it may call [`now`](Self::now).
+    pub fn has_clock(&self) -> bool {
+        self.choices.clock.is_some()
+    }
+
     /// Makes a nondeterministic choice in `0..n`. Exploration tries every value; simulation picks
     /// one at random.
     ///

@@ -468,9 +468,23 @@ fn suggestions(
     let [explore, simulate] = ["explore", "simulate"].map(command);
     let suggestions = match &request.bug {
         Some(bug) => [explore.option("bug", bug), simulate.option("bug", bug)],
-        None => [explore.option("scenario", &request.scenario), simulate],
+        None => {
+            let simulate = match simulated_sibling(model, &request.scenario) {
+                Some(sibling) => simulate.option("scenario", sibling),
+                None => simulate,
+            };
+            [explore.option("scenario", &request.scenario), simulate]
+        }
     };
     suggestions.map(|command| command.to_string()).to_vec()
+}
+
+/// Returns a scenario for simulation whose name shares a word with `scenario`.
+fn simulated_sibling(model: &dyn AnyModel, scenario: &str) -> Option<&'static str> {
+    let simulated = model.scenarios().iter().filter(|info| info.engine == Engine::Simulate);
+    let is_related =
+        |name: &&str| name.split('-').any(|it| scenario.split('-').any(|own| own == it));
+    simulated.map(|info| info.name).find(is_related)
 }
 
 /// Returns whether a scenario is meant for simulation. It may be meant for exploration too.

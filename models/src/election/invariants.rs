@@ -286,6 +286,11 @@ pub(super) fn elected() -> Goal<Election> {
     Goal::event("leader-elected", "A node is elected.", |event| matches!(event, Event::Leads(_)))
 }
 
+/// Like [`elected`], but the election may have ended earlier.
+pub(super) fn has_leader() -> Goal<Election> {
+    Goal::nodes("leader-elected", "A node is elected.", |_, nodes| common_leader(nodes).is_ok())
+}
+
 /// A second election is won.
 pub(super) fn elected_again() -> Goal<Election> {
     Goal::event(

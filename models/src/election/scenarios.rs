@@ -148,7 +148,7 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Election>, String> {
             Input::Elect => true,
             Input::Report(_) => !node.up,
         })
-        .simulation(simulation(algorithm))
+        .simulation(simulation(request, algorithm))
         .invariant(invariants::one_leader())
         .invariant(invariants::leaders_agree())
         .invariant(invariants::leader_known())
@@ -163,7 +163,6 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Election>, String> {
         Algorithm::Randomized { .. } => randomized(scenario, request)?,
     };
     if Setup::new(request).termination && request.get("crashes") == 0 {
-        scenario.storm.kinds.crashes = false;
         scenario = scenario
             .invariant(invariants::only_called_elections(callers * request.get("calls")))
             .invariant(invariants::can_call_again());
@@ -330,13 +329,21 @@ fn scripts(request: &ScenarioRequest<'_>, algorithm: Algorithm) -> Vec<Vec<(To, 
 /// - The anonymous ring: pauses.
 ///
 /// No algorithm tolerates duplicates.
-fn simulation(algorithm: Algorithm) -> SimulationConfig<Election> {
-    let crashes = !matches!(algorithm, Algorithm::Randomized { .. });
-    SimulationConfig::default()
+///
+/// A scenario for a search has only a few calls and reports. So its crashes are those of its budget,
+/// and a leader that is already elected counts as progress.
+fn simulation(request: &ScenarioRequest<'_>, algorithm: Algorithm) -> SimulationConfig<Election> {
+    let config = SimulationConfig::default()
         .lasts(60.s(), 60.s())
+        .counts("elections", |event| matches!(event, Event::Leads(_)));
+    if !is_simulation(request) {
+        return config.repeats(false).progress(invariants::has_leader());
+    }
+
+    let crashes = !matches!(algorithm, Algorithm::Randomized { .. });
+    config
         .fault_kinds(FaultKinds { pauses: true, crashes, ..FaultKinds::NONE })
         .repeats(false)
-        .counts("elections", |event| matches!(event, Event::Leads(_)))
         .progress(invariants::elected())
 }
 

@@ -130,7 +130,7 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Lock>, String> {
         .clocks(clocks(request, nodes))
         .faults(request.faults())
         .timer("retries", |timer| *timer == Timer::Retry, request.times("retries"))
-        .simulation(simulation(clients).progress(progress(request)));
+        .simulation(simulation(request, clients).progress(progress(request)));
     for client in 1..=clients {
         let to = To::Node(NodeId(client));
         scenario = scenario.client(workload(request, true).into_iter().map(|input| (to, input)));
@@ -225,10 +225,14 @@ fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<Lock>> {
 }
 
 /// The simulation settings. A tick is a quarter of a second, so a lease lasts two seconds.
-fn simulation(clients: u8) -> SimulationConfig<Lock> {
+fn simulation(request: &ScenarioRequest<'_>, clients: u8) -> SimulationConfig<Lock> {
+    // The short lease of a search may leave nothing to a client whose clock is ahead.
+    let clocks = is_simulation(request)
+        || request.get("lease") > 2 * request.get("skew")
+        || request.get("excess-skew") > 0;
     SimulationConfig::default()
         .lasts(60.s(), 60.s())
-        .fault_kinds(FaultKinds::ALL)
+        .fault_kinds(FaultKinds { clocks, ..FaultKinds::ALL })
         .clients(clients, client_request)
         .counts("tokens issued", |event| matches!(event, Event::Issued { .. }))
         .counts("leases run out", |event| matches!(event, Event::Expired(_)))

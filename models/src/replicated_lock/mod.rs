@@ -186,6 +186,8 @@ impl Protocol for ReplicatedLock {
 
     fn on_timeout(&self, state: &mut State, timer: Timer, out: &mut Outbox<Self>) {
         match (&mut *state, timer) {
+            // A server without a clock could not time a lease, so it never stands for election.
+            (State::Server(_), Timer::Raft(raft::Timer::Election)) if !out.has_clock() => {}
             (State::Server(server), Timer::Raft(timer)) => {
                 self.run_raft(server, out, |raft, state, inner| {
                     raft.on_timeout(state, timer, inner)

@@ -173,7 +173,7 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<ReplicatedLock>, Stri
             request.times("heartbeats"),
         )
         .timer("retries", |timer| *timer == Timer::Retry, request.times("retries"))
-        .simulation(simulation(clients));
+        .simulation(simulation(request, clients));
     for client in servers..servers + clients {
         let to = To::Node(NodeId(client));
         // Only the first client renews, which saves states.
@@ -280,7 +280,8 @@ fn clocks(request: &ScenarioRequest<'_>, candidates: &[NodeId], nodes: usize) ->
         of: leaders.into_iter().chain(clients).collect(),
         until: request.get("ticks"),
         apart: request.get("skew"),
-        tick: 250.ms(),
+        // The few ticks of a search's lease must outlast a round of replication.
+        tick: if is_simulation(request) { 250.ms() } else { 2.s() },
     }
 }
 
@@ -322,11 +323,15 @@ fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<ReplicatedLock>> {
     ])
 }
 
-/// The simulation settings. A tick is a quarter of a second, so a lease lasts four seconds.
-fn simulation(clients: u8) -> SimulationConfig<ReplicatedLock> {
+/// The simulation settings. In `storm`, a lease lasts four seconds.
+fn simulation(request: &ScenarioRequest<'_>, clients: u8) -> SimulationConfig<ReplicatedLock> {
+    // The short lease of a search may leave nothing to a client whose clock is ahead.
+    let clocks = is_simulation(request) || request.get("lease") > 3 * request.get("skew");
+    // With it, a client also needs many attempts to get an answer in time.
+    let recovery = if is_simulation(request) { 60.s() } else { 600.s() };
     SimulationConfig::default()
-        .lasts(60.s(), 60.s())
-        .fault_kinds(FaultKinds::ALL)
+        .lasts(60.s(), recovery)
+        .fault_kinds(FaultKinds { clocks, ..FaultKinds::ALL })
         .clients(clients, client_request)
         .counts("elections", |event| matches!(event, Event::Raft(raft::Event::Elected { .. })))
         .progress(store_invariants::acquired())

@@ -161,8 +161,10 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Swim>, String> {
         .may_crash(nodes_named(request, "mortal", 0..nodes as u8, hint)?)
         .simulation(simulation(request));
     if assumes_timing {
-        // A crash or a partition would make a probe time out.
-        scenario.storm.kinds = FaultKinds { loss: scenario.storm.kinds.loss, ..MILD };
+        // A crash or a partition would make a probe time out. The short suspicion of a search
+        // outlasts only its few drops, and a simulation has no such budget.
+        let loss = scenario.storm.kinds.loss && is_simulation(request);
+        scenario.storm.kinds = FaultKinds { loss, ..MILD };
         scenario = scenario.timers_wait_for(
             "nobody gives a probe up while its pings, acks and requests are on their way",
             |Timer::Probe| true,

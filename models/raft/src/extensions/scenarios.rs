@@ -352,7 +352,8 @@ fn options(request: &ScenarioRequest<'_>) -> Result<Options, String> {
     })
 }
 
-/// With leases, every server has a clock. In simulation a tick is a quarter of a second.
+/// With leases, every server has a clock. A search has a lease of few ticks, so those are longer, and
+/// it outlasts a round trip.
 fn clocks(request: &ScenarioRequest<'_>, nodes: usize) -> Clocks {
     if !has_leases(request) {
         return Clocks::none();
@@ -364,7 +365,7 @@ fn clocks(request: &ScenarioRequest<'_>, nodes: usize) -> Clocks {
             0 => request.get("skew"),
             apart => apart,
         },
-        tick: 250.ms(),
+        tick: if is_simulation(request) { 250.ms() } else { 1.s() },
     }
 }
 
@@ -451,20 +452,16 @@ fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<Counter>> {
 /// operator, under every fault except disk loss.
 fn simulation(request: &ScenarioRequest<'_>) -> SimulationConfig<Counter> {
     let has_operator = request.get("transfer") > 0;
-    // A request function cannot capture the cluster size, so there is one for each size.
-    let by_size = [
-        client_request::<1>,
-        client_request::<2>,
-        client_request::<3>,
-        client_request::<4>,
-        client_request::<5>,
-        client_request::<6>,
-        client_request::<7>,
-        client_request::<8>,
-        client_request::<9>,
-    ];
+    // Without a no-op, a read waits for the first command of its term, so no client may wait for one.
+    let only_adds = request.get("noop") == 0 && request.get("by") > 0 && !is_simulation(request);
+    let by_size = if only_adds { requests_by_size::<false>() } else { requests_by_size::<true>() };
+    // `no-mutual-block` tolerates only the few faults of a search.
+    let kinds = match silence_means_block(request) && !is_simulation(request) {
+        true => FaultKinds { pauses: true, ..FaultKinds::NONE },
+        false => FaultKinds { clocks: has_leases(request), ..FaultKinds::ALL },
+    };
     SimulationConfig::default()
-        .fault_kinds(FaultKinds { clocks: has_leases(request), ..FaultKinds::ALL })
+        .fault_kinds(kinds)
         .clients(OPERATOR.0 + u8::from(has_operator), by_size[request.get("nodes") as usize - 1])
         .answered(Event::answers)
         .counts("elections", |event| matches!(event, Event::Elected { .. }))
@@ -474,8 +471,25 @@ fn simulation(request: &ScenarioRequest<'_>) -> SimulationConfig<Counter> {
         }))
 }
 
-/// Returns a client's k-th request; every other one is a read.
-fn client_request<const NODES: u8>(
+type ClientRequest = fn(&Counter, ClientId, u32) -> Option<(To, Input<Add>)>;
+
+/// A request function cannot capture the cluster size, so there is one for each size.
+fn requests_by_size<const READS: bool>() -> [ClientRequest; 9] {
+    [
+        client_request::<1, READS>,
+        client_request::<2, READS>,
+        client_request::<3, READS>,
+        client_request::<4, READS>,
+        client_request::<5, READS>,
+        client_request::<6, READS>,
+        client_request::<7, READS>,
+        client_request::<8, READS>,
+        client_request::<9, READS>,
+    ]
+}
+
+/// Returns a client's k-th request. With `READS`, every other one is a read.
+fn client_request<const NODES: u8, const READS: bool>(
     _: &Counter,
     client: ClientId,
     serial: u32,
@@ -483,10 +497,8 @@ fn client_request<const NODES: u8>(
     let input = match (client, (serial + u32::from(client.0)) % 2) {
         // The target rotates over all servers.
         (OPERATOR, _) => Input::Transfer(NodeId(serial as u8 % NODES)),
-        (_, 0) => {
-            Input::Command(Request { client, serial: Serial(serial), command: Add { add: 1 } })
-        }
-        _ => read(client, serial),
+        (_, 1) if READS => read(client, serial),
+        _ => Input::Command(Request { client, serial: Serial(serial), command: Add { add: 1 } }),
     };
     Some((To::Any, input))
 }

@@ -4,7 +4,7 @@ use splitbrain::catalog::tables::{model, parameters, scenarios};
 use splitbrain::catalog::{ListParameter, ScenarioRequest};
 use splitbrain::settings::Clocks;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
-use splitbrain::{ClientId, Goal, NodeId, Observed, Scenario, To, Units};
+use splitbrain::{ClientId, Goal, Node, NodeId, Observed, Scenario, To, Units};
 
 use super::invariants::{
     change_committed, change_rolled_back, elected_without_a_vote, joint_left, leader_retired,
@@ -237,6 +237,8 @@ fn simulation(request: &ScenarioRequest<'_>) -> SimulationConfig<Counter> {
     let joint = Setup::new(request).joint;
     let config =
         match request.get("nodes") {
+            // Without `loyal`, the servers that those changes remove would disrupt the others.
+            _ if !is_simulation(request) && request.get("loyal") == 0 => config,
             3 if joint => config
                 .clients(3, |_, client, number| client_request(client, number, joint_of_three)),
             5.. if joint => {
@@ -249,6 +251,8 @@ fn simulation(request: &ScenarioRequest<'_>) -> SimulationConfig<Counter> {
             // Those changes would name servers that do not exist, so clients follow their scripts.
             _ => config,
         };
+    let (name, description) = ("entry-committed", "A leader commits an entry of its own term.");
+    let is_scripted = config.request.is_none();
     config
         .fault_kinds(FaultKinds { clocks: false, ..FaultKinds::ALL }).repeats(false)
         .answered(Event::answers)
@@ -259,9 +263,14 @@ fn simulation(request: &ScenarioRequest<'_>) -> SimulationConfig<Counter> {
             0 => {
                 Goal::node("leader-leads", "A server leads.", |node| node.up && node.state.leads())
             }
+            // A script ends, and a stable leader then has nothing more to commit.
+            _ if is_scripted => Goal::node(name, description, |node: &Node<Counter>| {
+                let last = node.state.committed().next_back();
+                node.up && node.state.leads() && last.is_some_and(|it| it.term == node.state.term)
+            }),
             _ => Goal::seen(
-                "entry-committed",
-                "A leader commits an entry of its own term.",
+                name,
+                description,
                 |_, observed| {
                     matches!(observed, Observed::Event { event: Event::Applied { entry, .. }, state, .. }
                         if state.leads() && entry.term == state.term)

@@ -9,6 +9,7 @@ use splitbrain::report::ExploreReport;
 use super::{Suite, read};
 use crate::catalog::requests::{requests, simulate};
 use crate::each::with_each;
+use crate::effort::by_size;
 use crate::engine::explore_model;
 use crate::golden::golden;
 
@@ -117,6 +118,15 @@ pub fn simulated_scenarios_hold(suite: &Suite) {
                 let verdict = simulate(model, &request, 10 * runs);
                 assert!(verdict.holds(), "{} {}: {verdict}", model.name(), request.scenario);
             }
+        }
+    });
+}
+
+/// Those for a search may miss their goals, but their settings must suit a simulation too.
+pub fn no_scenario_is_violated_in_simulation(suite: &Suite) {
+    with_each((suite.catalog)().models(), |model| {
+        for info in model.scenarios().iter().filter(|info| info.engine != Engine::Simulate) {
+            simulate(model, &request(info.name, &[]), by_size(3, 3, 50));
         }
     });
 }

@@ -82,6 +82,7 @@ macro_rules! catalog_tests {
             correct_protocols_hold_in_the_explored_scenarios_of_their_bugs
             correct_protocols_hold_in_the_simulated_scenarios_of_their_bugs
             simulated_scenarios_hold
+            no_scenario_is_violated_in_simulation
             bugs_violate_their_own_invariant_first
             invalid_settings_are_refused
         );
