@@ -156,7 +156,11 @@ impl Captioner<'_> {
         let node = value.strip_prefix(&digits).and_then(|rest| rest.strip_prefix(".n"));
         let node = node.and_then(|node| node.parse::<usize>().ok());
         let text = if node.is_some() { self.with_names(value) } else { digits };
-        let hue = if number == 0 { 0 } else { number.saturating_add(node.unwrap_or(0)) };
+        // Each ballot then differs from its rivals in this round and the next.
+        let hue = match node {
+            Some(node) if number > 0 => number.saturating_mul(3).saturating_add(node),
+            Some(_) | None => number,
+        };
         Some(Epoch { text, hue })
     }
 

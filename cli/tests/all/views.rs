@@ -42,3 +42,26 @@ fn the_late_write_fits_in_17_lines() {
     assert!((14..=17).contains(&diagram.lines().count()), "{diagram}");
     assert!(diagram.contains("token 2") && diagram.contains("clock"), "{diagram}");
 }
+
+/// Returns the trace of a bug, without line breaks.
+fn explored(model: &str, bug: &str) -> String {
+    let (code, out, err) =
+        splitbrain(&format!("explore {model} --bug {bug} --no-save --no-progress"));
+    assert_eq!(code, 1, "{out}{err}");
+    Vec::from_iter(out.split_whitespace()).join(" ")
+}
+
+#[test]
+fn traces_have_the_values_that_matter_and_no_bookkeeping() {
+    let cases = [
+        ("paxos", "ignore-accepted", "v1 in 1.p1", ["0.a1", "Vote("]),
+        ("multi_paxos", "append-at-last", "{1: c1#0 Add(2) in 1.n0}", ["accepted[0].1", "Slots("]),
+        ("swim", "no-suspicion", "n1 alive@1→dead@1", ["members[", "Ping for"]),
+        ("clocks", "no-merge", "at [n1:1]", ["VectorClock", "Happens"]),
+    ];
+    for (model, bug, shown, hidden) in cases {
+        let trace = explored(model, bug);
+        assert!(trace.contains(shown), "{trace}");
+        assert!(!hidden.iter().any(|it| trace.contains(it)), "{trace}");
+    }
+}

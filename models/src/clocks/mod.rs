@@ -58,7 +58,9 @@ mod bugs;
 mod invariants;
 mod scenarios;
 mod state;
+mod view;
 
+use splitbrain::play::{Label, StateView};
 use splitbrain::{NodeId, Outbox, Protocol, data};
 
 use crate::parts::clocks::{
@@ -166,6 +168,14 @@ impl Protocol for Clocks {
             return State::Process(Process { events: process.events, ..fresh });
         }
         crashed.clone()
+    }
+
+    fn describe_state(&self, state: &State, view: &mut StateView) {
+        view::state(state, view);
+    }
+
+    fn describe_event(&self, event: &Event) -> Option<Label> {
+        view::event(event)
     }
 }
 

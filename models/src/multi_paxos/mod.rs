@@ -54,6 +54,7 @@ pub(crate) mod invariants;
 mod leader;
 pub(crate) mod scenarios;
 mod state;
+mod view;
 
 use splitbrain::play::{Label, StateView};
 use splitbrain::{NodeId, Outbox, Protocol, Span, Terms, data};
@@ -315,18 +316,16 @@ impl<S: StateMachine> Protocol for MultiPaxos<S> {
         Some(Label::new("Command").value(request.brief()))
     }
 
-    /// The field `accepted` shows what a node accepts. A picture then has room for what it executes.
-    fn describe_event(&self, event: &Event<S>) -> Option<Label> {
-        matches!(event, Event::Accepted { .. }).then(Label::hidden)
+    fn describe_message(&self, message: &Self::Message) -> Option<Label> {
+        view::message(message)
     }
 
-    fn visualize(&self, state: &State<S>, view: &mut StateView) {
-        view.field("chosen", Vec::from_iter(state.chosen.iter().map(|(slot, _)| slot.0)));
-        view.field("executed", state.executed.0);
-        let log = view.log("accepted");
-        for (slot, proposal) in state.accepted.iter() {
-            log.entry(slot.0.into(), proposal.ballot, &proposal.value);
-        }
+    fn describe_event(&self, event: &Event<S>) -> Option<Label> {
+        view::event(event)
+    }
+
+    fn describe_state(&self, state: &State<S>, view: &mut StateView) {
+        view::state(state, view);
     }
 }
 

@@ -5,6 +5,8 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 use splitbrain::NodeId;
 
+use crate::formatting::Text;
+
 /// A ballot, ordered by round and then by proposer. It names its proposer, so that no two proposers
 /// ever use the same one (Lamport, *Paxos Made Simple*, §2.5: disjoint sets of numbers).
 ///
@@ -23,6 +25,11 @@ pub struct Ballot {
 impl Ballot {
     /// Below every ballot in use.
     pub const NONE: Ballot = Ballot { round: 0, proposer: NodeId(0) };
+
+    /// Returns it as views show it. [`Ballot::NONE`] belongs to no node.
+    pub(crate) fn shown(self) -> Text {
+        Text(if self == Ballot::NONE { "None".to_string() } else { self.to_string() })
+    }
 
     /// Returns the first ballot of this proposer.
     pub fn first_of(me: NodeId) -> Ballot {

@@ -51,7 +51,9 @@ mod invariants;
 mod refinement;
 mod scenarios;
 mod state;
+mod view;
 
+use splitbrain::play::{Label, StateView};
 use splitbrain::{NodeId, Outbox, Protocol, Span, data};
 
 use crate::parts::ballot::Ballot;
@@ -237,6 +239,19 @@ impl Protocol for Paxos {
                 State::Proposer(Proposer { ballot, own: Value::NOTHING, phase: Phase::Idle })
             }
         }
+    }
+
+    fn describe_state(&self, state: &State, view: &mut StateView) {
+        view::state(state, view);
+    }
+
+    fn describe_message(&self, message: &Message) -> Option<Label> {
+        view::message(message)
+    }
+
+    /// The state shows what each event says.
+    fn describe_event(&self, _: &Event) -> Option<Label> {
+        Some(Label::hidden())
     }
 }
 

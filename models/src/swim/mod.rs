@@ -81,8 +81,9 @@ mod gossip;
 mod invariants;
 mod scenarios;
 mod state;
+mod view;
 
-use splitbrain::play::StateView;
+use splitbrain::play::{Label, StateView};
 use splitbrain::{NodeId, Outbox, Protocol, Span, Units, data};
 
 use crate::parts::membership::{Incarnation, Record, Status};
@@ -241,11 +242,16 @@ impl Protocol for Swim {
         state
     }
 
-    fn visualize(&self, state: &State, view: &mut StateView) {
-        for (node, member) in (0..).map(NodeId).zip(&state.members) {
-            view.optional(&node.to_string(), member.as_ref().map(|member| member.record));
-        }
-        view.field("probe", (state.probe.target, state.probe.phase));
+    fn describe_state(&self, state: &State, view: &mut StateView) {
+        view::state(state, view);
+    }
+
+    fn describe_message(&self, message: &Message) -> Option<Label> {
+        Some(view::message(message))
+    }
+
+    fn describe_event(&self, event: &Event) -> Option<Label> {
+        view::event(event)
     }
 }
 

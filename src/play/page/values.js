@@ -90,7 +90,7 @@ function epochOf(value) {
   const number = value?.match(/(?<![\w.])\d+/)?.[0];
   if (number === undefined) return;
   const node = +number && /^\d+\.n(\d+)$/.exec(value)?.[1];
-  return { text: node ? plain(value) : number, hue: +number + +(node || 0) };
+  return { text: node ? plain(value) : number, hue: node ? 3 * number + +node : +number };
 }
 function epochIn(fields) {
   for (const name of view.highlights.epochs) {
