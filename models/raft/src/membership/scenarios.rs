@@ -235,10 +235,13 @@ fn changes(request: &ScenarioRequest<'_>) -> Result<Vec<Change>, String> {
 fn simulation(request: &ScenarioRequest<'_>) -> SimulationConfig<Counter> {
     let config = SimulationConfig::default();
     let joint = Setup::new(request).joint;
+    // Without `loyal`, the servers that generated changes remove would disrupt the others. But a bug
+    // may need those changes.
+    let keeps_scripts =
+        !is_simulation(request) && request.get("loyal") == 0 && request.bug.is_none();
     let config =
         match request.get("nodes") {
-            // Without `loyal`, the servers that those changes remove would disrupt the others.
-            _ if !is_simulation(request) && request.get("loyal") == 0 => config,
+            _ if keeps_scripts => config,
             3 if joint => config
                 .clients(3, |_, client, number| client_request(client, number, joint_of_three)),
             5.. if joint => {
