@@ -99,10 +99,13 @@ impl FixRequest<'_> {
             if !judgements.iter().all(Judgement::passes) {
                 break;
             }
-            if let Err(error) = self.check_by_default(&check, files, &mut judgements, observers)
-                && check.role == Role::Judges
-            {
-                judgements[check.files[0]].refuse(format!("the default check cannot run: {error}"));
+            if let Err(error) = self.check_by_default(&check, files, &mut judgements, observers) {
+                let judgement = &mut judgements[check.files[0]];
+                let reason = format!("the default check cannot run: {error}");
+                match check.role {
+                    Role::Judges => judgement.refuse(reason),
+                    Role::Warns => judgement.notes.push(format!("warning: {reason}")),
+                }
             }
         }
         judgements

@@ -15,7 +15,16 @@ use crate::system::untyped::numbered_cluster::RecordLevel;
 pub(super) struct Excuse {
     last_request: LastRequest,
     /// Whether the event of the goal recurs without requests, once that is known. All runs share it.
-    recurs: Arc<OnceLock<bool>>,
+    recurs: Arc<OnceLock<Recurrence>>,
+}
+
+/// Whether the event of the progress goal occurs without requests.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(in crate::simulate) enum Recurrence {
+    Recurs,
+    NeedsRequests,
+    /// The run that would decide it was cut short.
+    Unknown,
 }
 
 /// What has followed the last request that a node has accepted.
@@ -61,11 +70,17 @@ impl Run<'_> {
     }
 
     /// Ends a run that cannot test its progress goal, because no request is left. Returns whether it did.
+    /// If the goal may need no request, the run counts as cut short.
     pub(super) fn excuse_progress(&mut self) -> bool {
-        if self.has_served_all() && !self.excuse.recurs.get_or_init(|| goal_recurs(self.scenario)) {
-            self.excuse.last_request = LastRequest::Excused;
+        if !self.has_served_all() {
+            return self.excuse.is_granted();
         }
-        self.excuse.is_granted()
+        match self.excuse.recurs.get_or_init(|| goal_recurs(self.scenario)) {
+            Recurrence::Recurs => return false,
+            Recurrence::NeedsRequests => self.excuse.last_request = LastRequest::Excused,
+            Recurrence::Unknown => self.outcome.cut_short = true,
+        }
+        true
     }
 
     fn has_served_all(&self) -> bool {
@@ -75,7 +90,7 @@ impl Run<'_> {
 
 /// Returns whether a run without faults still reaches the progress goal long after its last request.
 #[cold]
-fn goal_recurs(scenario: &AnyScenario) -> bool {
+fn goal_recurs(scenario: &AnyScenario) -> Recurrence {
     let config = &scenario.storm;
     let workload = Workload {
         clients: scenario.random_inputs().map_or(config.clients, |it| it.clients),
@@ -89,7 +104,7 @@ fn goal_recurs(scenario: &AnyScenario) -> bool {
 
     let mut prepared = PreparedScenario::new(scenario);
     prepared.max_steps = scenario.stretched_steps();
-    prepared.goal_recurs = Arc::new(OnceLock::from(true));
+    prepared.goal_recurs = Arc::new(OnceLock::from(Recurrence::Recurs));
     let key = RunKey { seed: 1, id: RunId::Timed(0) };
     let only = config.progress.as_ref().map(|goal| goal.name);
 
@@ -99,7 +114,15 @@ fn goal_recurs(scenario: &AnyScenario) -> bool {
         let mut cluster = prepared.clusters.create(key.streams(), only, RecordLevel::Nothing, None);
         let mut run = Run::new(&prepared, &mut *cluster, &plan, key, only);
         run.execute();
-        run.progressed() && run.has_served_all()
+        let outcome = &run.outcome;
+        let has_panicked = outcome.failure.iter().any(|it| Some(it.invariant.as_str()) != only);
+        if run.progressed() && run.has_served_all() {
+            Recurrence::Recurs
+        } else if outcome.cut_short || outcome.at_boundary || has_panicked {
+            Recurrence::Unknown
+        } else {
+            Recurrence::NeedsRequests
+        }
     });
-    result.unwrap_or(false)
+    result.unwrap_or(Recurrence::Unknown)
 }

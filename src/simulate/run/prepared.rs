@@ -8,6 +8,7 @@ use crate::simulate::run::Run;
 use crate::simulate::run::allowance::{Allowance, RunLimits};
 use crate::simulate::run::clients::healed_think;
 use crate::simulate::run::clock_ticks::TICKS_PER_STEP;
+use crate::simulate::run::excuse::Recurrence;
 use crate::simulate::run::outcome::{RunOutcome, RunResult};
 use crate::simulate::run::recovery_check::{CheckedTick, RecoveryCheck};
 use crate::simulate::run::stalls::RunRules;
@@ -29,7 +30,7 @@ pub(crate) struct PreparedScenario<'a> {
     /// The maximum mean think time after faults stop.
     pub(super) healed_think: Span,
     /// Whether the event of the progress goal recurs without requests, once a run has asked.
-    pub(super) goal_recurs: Arc<OnceLock<bool>>,
+    pub(super) goal_recurs: Arc<OnceLock<Recurrence>>,
 }
 
 impl<'a> PreparedScenario<'a> {

@@ -141,6 +141,20 @@ fn an_event_that_needs_no_request_is_always_judged() {
 }
 
 #[test]
+fn a_run_is_not_excused_if_it_is_unknown_whether_its_event_needs_a_request() {
+    // These runs are short, but the long one that would show that the event recurs is not.
+    let mut config = SimulationConfig::default().repeats(false).lasts(10.s(), 5.s());
+    config.steps = 100;
+    let hanging = Scenario::new("feed", Feed { resumes: false }, 1)
+        .client([(SERVER, ())])
+        .faults(CRASH_AND_RESTART)
+        .simulation(config.progress(answered()));
+    let checked = simulate(&hanging, 50);
+    assert!(matches!(checked.verdict, Verdict::Inconclusive { .. }), "{}", checked.verdict);
+    assert!(!has_note(&checked, "was not tested in"));
+}
+
+#[test]
 fn a_goal_on_states_is_judged_without_requests() {
     let never = Goal::nodes("never", "It never holds.", |_, _| false);
     let once = SimulationConfig::default().repeats(false).progress(never);
