@@ -1,6 +1,7 @@
 //! Leader election (§5.2) and the election restriction (§5.4.1).
 
 use splitbrain::NodeId;
+use splitbrain::play::remark;
 
 use super::log::{Index, Payload};
 use super::replication::send_heartbeats;
@@ -153,6 +154,9 @@ impl<S: StateMachine> Raft<S> {
             }
         }
         if elected {
+            if self.options.members.is_some() || state.log.last_change().is_some() {
+                remark(|| format!("{} is elected by {votes:?}, among {members}", out.me()));
+            }
             state.role = Role::Leader(Leader::new(out.cluster(), state.log.last()));
             self.reset_quorum_timer(out);
             out.set_timer(Timer::Heartbeat, self.options.timing.heartbeat);

@@ -56,6 +56,7 @@ mod compat;
 mod election;
 pub mod extensions;
 pub mod figure_3;
+mod intercept;
 mod invariants;
 mod log;
 mod members;
@@ -201,7 +202,7 @@ impl<S: StateMachine> Protocol for Raft<S> {
         state
     }
 
-    /// The transition table: how each role handles each message.
+    /// The rules of Figure 2. `extensions` handles the messages that the paper does not have.
     fn on_message(
         &self,
         state: &mut State<S>,
@@ -209,86 +210,54 @@ impl<S: StateMachine> Protocol for Raft<S> {
         message: Self::Message,
         out: &mut Out<S>,
     ) {
-        if self.ignores_candidate(state, &message) || self.blocked_by_promise(state, &message, out)
-        {
-            return;
-        }
-        if message.term() > state.term && !matches!(message, Message::RequestPreVote { .. }) {
+        let Some(message) = self.intercept(state, from, message, out) else { return };
+
+        // All servers: a message with a greater term makes the server a follower (§5.1).
+        if message.term() > state.term {
             self.become_follower(state, message.term(), out);
         }
-        let stale = message.term() < state.term;
+        let term = state.term;
+        let stale = message.term() < term;
+
         match (&state.role, message) {
             // Reject a request from an older term, so that the sender learns the current one.
             (_, Message::RequestVote { .. }) if stale => {
-                out.send(from, Message::Vote { term: state.term, granted: false });
+                out.send(from, Message::Vote { term, granted: false });
             }
             (_, Message::Append { .. }) if stale => {
-                out.send(from, Message::Rejected { term: state.term, hint: Index(0) });
+                out.send(from, Message::Rejected { term, hint: Index(0) });
             }
             // A response from an older term is obsolete.
-            (Role::Candidate { votes }, Message::Vote { granted: true, .. })
-                if stale && self.bug == Some(Bug::StaleVoteCount) =>
-            {
-                if !votes.contains(&from) {
-                    out.mark(Bug::StaleVoteCount.name());
-                }
-                self.count_vote(state, from, out);
-            }
-            (_, Message::Vote { .. } | Message::Appended { .. } | Message::Rejected { .. })
-                if stale => {}
+            _ if stale => {}
 
-            (
-                Role::Follower | Role::PreCandidate { .. },
-                Message::RequestVote { last_index, last_term, .. },
-            ) => {
+            // The RequestVote RPC. A candidate or a leader has voted for itself in this term.
+            (Role::Candidate { .. } | Role::Leader(_), Message::RequestVote { .. }) => {}
+            (_, Message::RequestVote { last_index, last_term, .. }) => {
                 self.on_request_vote(state, from, (last_term, last_index), out);
             }
-            // It has voted for itself in this term, and a refusal would change nothing.
-            (Role::Candidate { .. } | Role::Leader(_), Message::RequestVote { .. }) => {}
-
             (Role::Candidate { .. }, Message::Vote { granted: true, .. }) => {
                 self.count_vote(state, from, out);
             }
-            // A rejection only passes on its term, and votes beyond a majority have no effect.
-            (_, Message::Vote { .. }) => {}
 
-            (
-                Role::Follower | Role::PreCandidate { .. } | Role::Candidate { .. },
-                Message::Append { prev_index, prev_term, entries, commit, .. },
-            ) => {
+            // The AppendEntries RPC.
+            (Role::Leader(_), Message::Append { .. }) => {
+                unreachable!("{from} leads term {term}, which this server leads");
+            }
+            (_, Message::Append { prev_index, prev_term, entries, commit, .. }) => {
                 // Another server has won this term's election, so a candidate follows it (§5.2).
                 state.role = Role::Follower;
                 self.on_append(state, from, (prev_term, prev_index), entries, commit, out);
                 self.on_leader_contact(state, out);
             }
-            (Role::Leader(_), Message::Append { term, .. }) => {
-                unreachable!("{from} leads term {term}, which this server leads");
-            }
-
             (Role::Leader(_), Message::Appended { matched, .. }) => {
-                self.record_response(state, from, out);
                 self.on_appended(state, from, matched, out);
             }
             (Role::Leader(_), Message::Rejected { hint, .. }) => {
-                self.record_response(state, from, out);
-                on_rejected(state, from, hint, out);
+                on_rejected(state, from, hint, out)
             }
-            // The server led this term, but has since stepped down or restarted.
-            (
-                Role::Follower | Role::PreCandidate { .. } | Role::Candidate { .. },
-                Message::Appended { .. } | Message::Rejected { .. },
-            ) => {}
 
-            (
-                _,
-                message @ (Message::RequestPreVote { .. }
-                | Message::PreVote { .. }
-                | Message::TimeoutNow { .. }
-                | Message::RequestTransferVote { .. }
-                | Message::Confirm { .. }
-                | Message::Confirmed { .. }
-                | Message::InstallSnapshot { .. }),
-            ) => self.on_extension(state, from, message, out),
+            // A refused vote, or a response for a role that the server no longer has.
+            _ => {}
         }
     }
 
