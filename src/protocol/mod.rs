@@ -11,6 +11,7 @@
 //! - `mailbox`, `cluster`: the messages in flight and the global state.
 //! - `step`: the steps of a trace.
 //! - `state_view`, `label`: what diagrams show of a state, and of a message, an input or an event.
+//! - `asides`: the remarks and lost messages that diagrams show below a step.
 //! - `byzantine`: Byzantine nodes; `connections`: connections like those of TCP.
 //! - `cuts`: links that stay cut.
 //! - `runtime`: hooks for async services and processes; `profile`: how the engines treat them.
@@ -21,6 +22,7 @@
 
 pub(crate) mod activity;
 pub(crate) mod adapters;
+pub(crate) mod asides;
 pub(crate) mod byzantine;
 pub(crate) mod choices;
 pub(crate) mod cluster;

@@ -66,6 +66,8 @@ pub struct StateView {
     /// Whether the view stands for the whole state, because `describe_state` has filled it.
     #[serde(skip_serializing_if = "crate::util::is_default")]
     is_description: bool,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    legend: Vec<String>,
     #[serde(skip)]
     pinned: Vec<(String, String)>,
     /// The names of the optional fields that are empty.
@@ -104,6 +106,11 @@ pub struct LogView {
     earlier: Vec<LogEntry>,
     commit: Option<u64>,
     snapshot: u64,
+    /// Whether every entry is committed.
+    #[serde(skip_serializing_if = "crate::util::is_default")]
+    is_final: bool,
+    #[serde(skip_serializing_if = "crate::util::is_default")]
+    shows_values: bool,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
@@ -161,6 +168,12 @@ impl StateView {
     /// node's card nor the diagram of a stalled run.
     pub fn pin(&mut self, name: &str, value: impl Debug) {
         self.pinned.push((name.to_string(), simplified_debug(&value)));
+    }
+
+    /// Explains a notation or a field, such as `"2.n1 is the ballot of round 2 and node n1"`.
+    /// Diagrams and the `play` page list each distinct explanation once.
+    pub fn legend(&mut self, text: &str) {
+        self.legend.push(text.to_string());
     }
 
     /// Adds an empty log, and returns it.
@@ -221,6 +234,10 @@ impl StateView {
     /// Returns the names and values that were pinned.
     pub(crate) fn into_pinned(self) -> Vec<(String, String)> {
         self.pinned
+    }
+
+    pub(crate) fn explanations(&self) -> &[String] {
+        &self.legend
     }
 
     pub(crate) fn role_name(&self) -> Option<&str> {
@@ -285,6 +302,18 @@ impl LogView {
     /// Marks the entries up to and including `index` as committed.
     pub fn commit(&mut self, index: u64) -> &mut LogView {
         self.commit = Some(index);
+        self
+    }
+
+    /// Marks every entry as committed, even after a gap.
+    pub fn commit_all(&mut self) -> &mut LogView {
+        self.is_final = true;
+        self
+    }
+
+    /// Makes a card show the content of each entry in its cell, and not only as a tooltip.
+    pub fn with_values(&mut self) -> &mut LogView {
+        self.shows_values = true;
         self
     }
 

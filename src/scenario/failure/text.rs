@@ -580,7 +580,9 @@ impl Recorded<'_> {
             || quoting == Quoting::Plain
                 && (recorded.may_become(found)
                     || without_lines(&reworded(&then)) == without_lines(&now)
-                    || self.is_bundled && (restates_dump(&now, &then) || now == abbreviate(&then)))
+                    || self.is_bundled
+                        && (restates_dump(&now, &then)
+                            || [&then, &abbreviate(&then)].iter().any(|it| is_renamed(it, &now))))
     }
 }
 
@@ -612,6 +614,16 @@ impl Failure {
 /// Replaces the wording of earlier releases with the current one.
 fn reworded(recorded: &str) -> String {
     REWORDED.iter().fold(recorded.to_string(), |text, (former, now)| text.replace(former, now))
+}
+
+/// Returns whether a bundled model's reason is the `recorded` one, apart from the names that a read
+/// of a counter and an empty set of updates have been given since.
+fn is_renamed(recorded: &str, reason: &str) -> bool {
+    let mut renamed = recorded.replace("Add(0)", "Read").replace("seen ,", "seen nothing,");
+    if renamed.contains(" has seen ") && renamed.ends_with(' ') {
+        renamed += "nothing";
+    }
+    recorded == reason || renamed == reason
 }
 
 /// Removes the numbers of source lines, by which an async service names its tasks and panics.
