@@ -14,6 +14,7 @@
 //! Diagrams follow Lamport ("Time, Clocks, and the Ordering of Events in a Distributed System",
 //! 1978): one line per node and one arrow per message, with time running downward.
 
+pub(crate) mod bug_step;
 mod canvas;
 mod captions;
 mod compact;

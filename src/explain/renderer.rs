@@ -8,6 +8,7 @@ use crate::explain::liveness::Unrecovered;
 use crate::explain::markers::{CHOOSING, CLOCK, TIMERS, as_fields};
 use crate::explain::rendered::{Ending, RenderedStep, RenderedTrace, Sent, StepKind};
 use crate::explain::step_words::at_node;
+use crate::protocol::asides::{self, Aside};
 use crate::protocol::{Links, NodeId, Protocol, StateView};
 use crate::recovery::FailingRun;
 use crate::system::replay::{replay, try_step};
@@ -27,13 +28,15 @@ pub(super) struct Rendering {
     pub(super) views: NodeViews,
 }
 
-/// The protocol's views of the nodes during a trace, where it has any.
+/// What the protocol shows of the nodes during a trace.
 #[derive(Clone, Default)]
 pub(super) struct NodeViews {
     /// Each node before the first step.
     pub(super) initial: Vec<Option<Arc<StateView>>>,
     /// The node of each step, after it.
     pub(super) after: Vec<Option<Arc<StateView>>>,
+    /// The asides of the steps, each with the number of its step.
+    pub(super) asides: Vec<(usize, Aside)>,
 }
 
 /// See [`render`](super::render).
@@ -388,6 +391,11 @@ impl<'a> Renderer<'a> {
         Arc::clone(self.states[node].get_or_insert_with(|| printout(self.cache, state)))
     }
 
+    /// Returns the printed timers of a node.
+    pub(crate) fn timers(&self, node: usize) -> Vec<String> {
+        names(self.scenario, &self.state.world.nodes[node], |_| true)
+    }
+
     fn finish(self, ending: Ending) -> Rendering {
         let Renderer { scenario, down, initial_sends: greetings, steps, remarks, .. } = self;
         let mut trace = RenderedTrace::empty(scenario, ending);
@@ -407,7 +415,10 @@ impl<'a> Renderer<'a> {
         let before = self.state.world.nodes.get(at).cloned();
         let mut out = self.scenario.outbox();
         out.choices.descriptions = Some(Vec::new());
-        try_step(self.scenario, &mut self.state, step, &mut out)?;
+        let (taken, asides) = asides::recording(self.scenario.nodes, || {
+            try_step(self.scenario, &mut self.state, step, &mut out)
+        });
+        taken?;
         let (Some(before), Some(after)) = (before, self.state.world.nodes.get(at)) else {
             return Err(format!("the cluster has no {}", step.node));
         };
@@ -483,6 +494,7 @@ impl<'a> Renderer<'a> {
         }
         if self.wording != Wording::Debug {
             self.describe(&mut rendered, step, &before, &out, first_entry);
+            self.views.asides.extend(asides.into_iter().map(|aside| (number, aside)));
         }
         name_clients(self.scenario, &mut rendered);
         self.steps.push(rendered);

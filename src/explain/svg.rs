@@ -9,10 +9,12 @@ use crate::explain::described::Wording;
 use crate::explain::ending::Footer;
 use crate::explain::folds::Fold;
 use crate::explain::highlights::Highlights;
+use crate::explain::notation::abbreviate;
 use crate::explain::rendered::{Ending, RenderedStep, RenderedTrace, StepKind};
-use crate::explain::renderer::{NodeViews, render};
+use crate::explain::renderer::{NodeViews, Rendering, render};
 use crate::explain::stall::render_run;
 use crate::explain::text::wrap;
+use crate::protocol::asides::Aside;
 use crate::simulate::Rerun;
 use crate::system::causality::conflicting_steps;
 use crate::system::untyped::{AnyScenario, AnyStep};
@@ -58,8 +60,18 @@ pub(crate) fn trace_to_svg(
     invariant: Option<&str>,
     highlights: &Highlights,
 ) -> String {
-    let rendering = render(scenario, steps, invariant, Wording::Described { violated: invariant });
-    draw(&rendering.trace, &rendering.views, highlights)
+    let Rendering { mut trace, views, .. } =
+        render(scenario, steps, invariant, Wording::Described { violated: invariant });
+    for (number, aside) in &views.asides {
+        let text = match aside {
+            Aside::Remark(text) => scenario.with_node_names(text),
+            Aside::Lost { to, message } => {
+                format!("lost: {} to {}", abbreviate(&trace.with_names(message)), trace.nodes[*to])
+            }
+        };
+        trace.remarks.push((*number, text));
+    }
+    draw(&trace, &views, highlights)
 }
 
 /// The same for the end of a run that misses its progress `goal`.

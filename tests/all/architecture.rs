@@ -300,6 +300,7 @@ fn dependencies_point_one_way() {
         ("Cargo.toml", 1),
         ("crates/drive/Cargo.toml", 2),
         ("crates/hosts/Cargo.toml", 2),
+        ("crates/page/Cargo.toml", 2),
         ("crates/summary/Cargo.toml", 2),
         ("crates/process/Cargo.toml", 2),
         ("crates/cluster/Cargo.toml", 2),

@@ -12,7 +12,7 @@ use crate::util::shape::simplified_debug;
 use crate::util::words::pluralize;
 
 /// The number of steps that are shown of the run, which may have thousands.
-const SHOWN_STEPS: usize = 14;
+pub(in crate::explain) const SHOWN_STEPS: usize = 14;
 
 /// If `trace` violates a `converges` invariant in `world`, appends the first steps of the run that
 /// does not converge, and replaces the nodes with those at its end. A run that panics is appended whole.

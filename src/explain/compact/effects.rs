@@ -227,6 +227,9 @@ impl<'a> Describer<'a> {
             let timers =
                 resets.map(|(_, timer)| self.notation.format(&self.parse(step, timer), ""));
             let text = match Vec::from_iter(timers).join(", ").as_str() {
+                "" if step.kind == StepKind::Timeout && self.diagram.expiries.contains(&own) => {
+                    "does nothing, and does not set the timer again".to_string()
+                }
                 "" if self.diagram.has_machines => "view unchanged".to_string(),
                 "" => "no effect".to_string(),
                 "()" => "resets its timer".to_string(),

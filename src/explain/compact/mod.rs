@@ -3,7 +3,7 @@
 //! It is needed only after a failure, so all of it is compiled by its caller.
 
 mod conflict;
-mod continuation;
+pub(super) mod continuation;
 mod effects;
 mod lanes;
 mod losses;
@@ -13,15 +13,17 @@ mod unchanged;
 
 use crate::explain::described::Wording;
 use crate::explain::highlights::Highlights;
+use crate::explain::notation::push_unique;
 use crate::explain::rendered::{Ending, RenderedTrace};
 use crate::explain::renderer::{NodeViews, Renderer, Rendering, render_with};
 use crate::explain::stall::{COMPACT_STEPS, RenderedRun};
 use crate::explain::text::wrap;
 use crate::protocol::Protocol;
+use crate::protocol::asides::Aside;
 use crate::scenario::InvariantKind;
 use crate::simulate::Rerun;
 use crate::system::SearchState;
-use crate::system::untyped::{AnyScenario, AnyStep};
+use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
 use crate::util::lists::distinct;
 use crate::util::shape::{Shape, split_at_quotes};
 
@@ -58,6 +60,8 @@ pub struct CompactDiagram {
     pinned: Vec<PinnedField>,
     /// For a failure of liveness: the timers that a step has reset, each with its number.
     resets: Vec<(usize, String)>,
+    /// For the same: the numbers of the timeouts after which their timer is not set.
+    expiries: Vec<usize>,
     /// Whether the trace is a long run that does not stabilize. Its changes matter more than its
     /// last state.
     is_unstable: bool,
@@ -70,10 +74,23 @@ pub struct CompactDiagram {
     described: Vec<usize>,
     /// The roles of the nodes before the first step, if they differ.
     initial_roles: Option<String>,
+    /// The asides of the steps, each with the number of its step. Remarks have the names of nodes.
+    asides: Vec<(usize, Aside)>,
+    /// The explanations that the protocol's views give.
+    legend: Vec<String>,
+    bug: Option<PlantedBug>,
     highlights: Highlights,
     width: usize,
     /// Where to find the earlier steps, if only the end of a long trace is shown.
     rest: Option<String>,
+}
+
+/// A known bug that the scenario has.
+#[derive(Clone, Debug)]
+struct PlantedBug {
+    description: &'static str,
+    /// The number of the first step in which it makes a difference, if that is known.
+    step: Option<usize>,
 }
 
 /// A pinned field that a step has left unchanged.
@@ -102,10 +119,14 @@ impl CompactDiagram {
             continuation_panics: false,
             pinned: Vec::new(),
             resets: Vec::new(),
+            expiries: Vec::new(),
             observed: Vec::new(),
             states: Vec::new(),
             described: Vec::new(),
             initial_roles: None,
+            asides: Vec::new(),
+            legend: Vec::new(),
+            bug: None,
             highlights: Highlights::USUAL,
             width: WIDTH,
             rest: None,
@@ -126,7 +147,7 @@ impl CompactDiagram {
         // A rendered step has no field for these, so they are collected during the replay.
         let mut observed = Vec::new();
         let mut pinned = Vec::new();
-        let mut resets = Vec::new();
+        let (mut resets, mut expiries) = (Vec::new(), Vec::new());
         let mut take = |renderer: &mut Renderer<'_>, step: &AnyStep| {
             let monitor_state =
                 |renderer: &Renderer<'_>| renderer.state.watches.get(monitor?).cloned();
@@ -138,6 +159,11 @@ impl CompactDiagram {
             let number = renderer.steps.len();
             if states::is_recovery(kind) && scenario.protocol.as_transitions().is_none() {
                 resets.extend(renderer.resets.iter().map(|timer| (number, timer.clone())));
+                if let AnyAct::Timeout(timer) = &step.act
+                    && !renderer.state.world.nodes[step.node.index()].has_set(timer)
+                {
+                    expiries.push(number);
+                }
             }
             let new = states::pinned_fields(scenario, &renderer.state.world, step.node);
             for (name, value) in new.into_iter().filter(|field| old.contains(field)) {
@@ -179,7 +205,13 @@ impl CompactDiagram {
             Some(InvariantKind::Converges) => Vec::new(),
             _ => unchanged::unchanged_fields(scenario, &trace, &world, &states),
         };
+        let named = |(number, aside): &(usize, Aside)| match aside {
+            Aside::Remark(text) => (*number, Aside::Remark(scenario.with_node_names(text))),
+            Aside::Lost { .. } => (*number, aside.clone()),
+        };
         CompactDiagram {
+            asides: views.asides.iter().map(named).collect(),
+            legend: legend(scenario, &views),
             conflict,
             continuation_panics,
             needless_losses,
@@ -188,6 +220,7 @@ impl CompactDiagram {
             observed,
             pinned,
             resets,
+            expiries,
             is_unstable,
             has_machines: scenario.is_model() && scenario.protocol.usage().has_machine(),
             states,
@@ -210,8 +243,15 @@ impl CompactDiagram {
             open_requests: run.open_requests(scenario),
             states: states::final_states(scenario, &run.trace, &run.world, None, &[], false),
             described: described_nodes(&run.trace, &run.views),
+            legend: legend(scenario, &run.views),
             ..CompactDiagram::from_trace(run.trace)
         }
+    }
+
+    /// Adds the description of the scenario's bug, after the first `step` that it changes.
+    #[inline]
+    pub(crate) fn marking_bug(self, description: &'static str, step: Option<usize>) -> Self {
+        CompactDiagram { bug: Some(PlantedBug { description, step }), ..self }
     }
 
     /// Sets the fields that hold roles and epochs.
@@ -268,6 +308,16 @@ fn described_nodes(trace: &RenderedTrace, views: &NodeViews) -> Vec<usize> {
     let later = trace.steps.iter().map(|step| step.node).zip(&views.after);
     let all = views.initial.iter().enumerate().chain(later);
     distinct(all.filter(|(_, view)| view.is_some()).map(|(node, _)| node))
+}
+
+/// Returns the distinct explanations of all views, with the names of nodes.
+#[inline]
+fn legend(scenario: &AnyScenario, views: &NodeViews) -> Vec<String> {
+    let mut legend = Vec::new();
+    for view in views.initial.iter().chain(&views.after).flatten() {
+        view.explanations().iter().for_each(|text| push_unique(&mut legend, text));
+    }
+    legend.into_iter().map(|text| scenario.with_node_names(text)).collect()
 }
 
 /// Parses a printed value, with the names of nodes. Strings are the user's data, and stay as they are.

@@ -3,11 +3,12 @@
 use super::effects::{Describer, Effect, Rank};
 use super::lanes::Lanes;
 use super::states::describe_states;
-use super::{CompactDiagram, REASON_LINES};
+use super::{CompactDiagram, PlantedBug, REASON_LINES};
 use crate::explain::folds::Fold;
 use crate::explain::notation::abbreviate;
 use crate::explain::rendered::{Ending, RenderedStep, RenderedTrace, StepKind};
 use crate::explain::text::{Style, TextRow};
+use crate::protocol::asides::Aside;
 use crate::scenario::InvariantKind;
 use crate::util::lists::SharedSort;
 use crate::util::words::{escape_controls, pluralize};
@@ -64,11 +65,17 @@ pub(super) fn to_text(diagram: &CompactDiagram, colour: bool) -> String {
     // All parts share their lanes and their notation.
     let mut whole = trace.clone();
     whole.steps.extend(diagram.excerpts.iter().flat_map(|excerpt| excerpt.steps.clone()));
+    let mut with_losses = whole.clone();
+    for (number, aside) in &diagram.asides {
+        if let Aside::Lost { to, message } = aside {
+            with_losses.steps.push(loss(&trace.steps[number - 1], *to, message));
+        }
+    }
     let margin = trace.number_of(trace.steps.len()).to_string().len() + 2;
     let mut page = Page {
         diagram,
         describer: Describer::new(diagram, &whole.steps),
-        lanes: Lanes::new(&whole, margin + 2, diagram.width * 3 / 10),
+        lanes: Lanes::new(&with_losses, margin + 2, diagram.width * 3 / 10),
         margin,
         length: 0,
         has_omissions: false,
@@ -85,6 +92,9 @@ pub(super) fn to_text(diagram: &CompactDiagram, colour: bool) -> String {
         shown = part.trace.left_out + part.trace.steps.len();
     }
     page.abridge();
+    if let Some(PlantedBug { description, step: None }) = diagram.bug {
+        page.bug("the bug", description);
+    }
     page.legend();
     page.section("operations that conflict:", &diagram.conflict);
     page.ending();
@@ -103,7 +113,10 @@ impl Page<'_> {
             Ending::Breaks { step, .. } => Some(step),
             _ => None,
         };
-        let folds = trace.folds(&[violating.as_slice(), needless].concat());
+        let buggy = self.diagram.bug.as_ref().and_then(|bug| bug.step);
+        let annotated = Vec::from_iter(self.diagram.asides.iter().map(|(number, _)| *number));
+        let kept = [violating.as_slice(), buggy.as_slice(), needless, &annotated].concat();
+        let folds = trace.folds(&kept);
         self.length = total - folds.iter().map(|fold| fold.last - fold.first).sum::<usize>();
         self.lanes.up = (0..trace.nodes.len()).map(|node| !trace.down.contains(&node)).collect();
         self.remarks_after(0);
@@ -129,6 +142,7 @@ impl Page<'_> {
                     self.step(step, std::mem::replace(&mut times, 1));
                 }
             }
+            self.annotations(step);
             if self.rows.len() > rows {
                 stretch.push((self.rows.len(), step.number));
                 self.ends.push((self.rows.len(), trace.number_of(step.number)));
@@ -266,6 +280,32 @@ impl Page<'_> {
         );
     }
 
+    /// Adds the bug if it shows first in `step`, and the step's asides.
+    #[inline]
+    fn annotations(&mut self, step: &RenderedStep) {
+        let diagram = self.diagram;
+        if let Some(bug) = diagram.bug.as_ref().filter(|bug| bug.step == Some(step.number)) {
+            self.bug("the bug takes effect here", bug.description);
+        }
+        for (_, aside) in diagram.asides.iter().filter(|(number, _)| *number == step.number) {
+            let (row, phrase) = match aside {
+                Aside::Remark(text) => (self.lanes.lifelines(), (format!("★ {text}"), Style::Bold)),
+                Aside::Lost { to, message } => {
+                    let loss = loss(step, *to, message);
+                    let text = self.lanes.prefix(&loss) + &self.describer.action(&loss);
+                    (self.lanes.draw(&loss, Style::Fault), (text, Style::Fault))
+                }
+            };
+            self.add(row, &self.lanes.lifelines(), self.lanes.right, &[phrase]);
+        }
+    }
+
+    #[inline]
+    fn bug(&mut self, introduction: &str, description: &str) {
+        let phrase = (format!("⚑ {introduction}: {description}"), Style::Fault);
+        self.add(self.lanes.lifelines(), &self.lanes.lifelines(), self.lanes.right, &[phrase]);
+    }
+
     /// Selects the essential effects and the best other one, and then as many as fit.
     #[inline]
     fn select(&self, action: &Phrase, effects: &[Effect]) -> Vec<bool> {
@@ -337,6 +377,10 @@ impl Page<'_> {
         if !self.diagram.described.is_empty() {
             notes.push("main fields only".to_string());
         }
+        if self.diagram.kind == Some(InvariantKind::Converges) {
+            notes
+                .push("✗: it does not converge from here, but the cause may be in any step".into());
+        }
         if self.has_omissions {
             notes.push("(+n): more effects, not shown".to_string());
         }
@@ -345,6 +389,10 @@ impl Page<'_> {
         }
         if !notes.is_empty() {
             self.line(self.margin + 2, format!("[{}]", notes.join(" · ")), Style::Faint);
+        }
+        if !self.diagram.legend.is_empty() {
+            let explanations = self.diagram.legend.join(" · ");
+            self.line(self.margin + 2, format!("[{explanations}]"), Style::Faint);
         }
     }
 
@@ -408,6 +456,20 @@ impl Page<'_> {
             }
             self.rows.push(std::mem::replace(&mut first, next.clone()));
         }
+    }
+}
+
+/// Returns the loss of a message that the node of `step` has discarded, as if it were a step.
+#[inline]
+fn loss(step: &RenderedStep, to: usize, message: &str) -> RenderedStep {
+    RenderedStep {
+        node: to,
+        kind: StepKind::Drop,
+        label: String::new(),
+        subject: message.to_string(),
+        from: Some(step.node),
+        sent_at: None,
+        ..step.clone()
     }
 }
 
