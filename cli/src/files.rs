@@ -5,7 +5,7 @@ use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
 use splitbrain::catalog::{AnyModel, Catalog};
-use splitbrain::counterexample::{FileError, Header, decoded, read, try_to_write};
+use splitbrain::counterexample::{FileError, decoded, read, try_to_write};
 
 use crate::arguments::{Command, SimulationFlags};
 use crate::session::CliError;
@@ -44,9 +44,6 @@ pub(crate) fn stdin_error(error: &io::Error, expected: &str) -> CliError {
 }
 
 /// Returns the model that a counterexample belongs to.
-///
-/// A file saved by a test names its scenario in place of a model. If the catalog has only one
-/// model, and that has the scenario, the file belongs to it.
 pub(crate) fn find_model<'a>(
     catalog: &'a Catalog,
     text: &str,
@@ -57,19 +54,7 @@ pub(crate) fn find_model<'a>(
         let why = "open it with `maelstrom replay` or `maelstrom play`, and --bin".to_string();
         return Err(FileError::Unknown { place: source.to_string(), why });
     }
-    let header = Header::parse(text, source)?;
-    match catalog.models().collect::<Vec<_>>()[..] {
-        [only] if header.model == header.scenario && only.scenario(&header.scenario).is_ok() => {
-            Ok(only)
-        }
-        _ => catalog.model_of(text, source).map_err(|unknown| {
-            if header.model != "run" {
-                return unknown;
-            }
-            let why = "this counterexample needs its cluster file; add --cluster FILE".to_string();
-            FileError::Unknown { place: source.to_string(), why }
-        }),
-    }
+    splitbrain_page::find_model(catalog, text, source)
 }
 
 /// Fails early if the command cannot write one of its output files.

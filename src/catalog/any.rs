@@ -92,6 +92,10 @@ pub trait AnyModel: Send + Sync {
     fn reduced_scenarios(&self) -> &'static [&'static str] {
         &[]
     }
+    /// See [`Model::played`].
+    fn played(&self) -> Option<(&'static str, &'static [(&'static str, u64)])> {
+        None
+    }
     /// Returns the known bugs that can be enabled.
     fn bugs(&self) -> &'static [BugInfo];
     /// Returns the bugs that simulation does not find in reasonable time, each with the reason.
@@ -381,6 +385,9 @@ impl<M: Model> AnyModel for M {
     }
     fn reduced_scenarios(&self) -> &'static [&'static str] {
         Model::reduced_scenarios(self)
+    }
+    fn played(&self) -> Option<(&'static str, &'static [(&'static str, u64)])> {
+        Model::played(self)
     }
     fn erased(&self, request: &Request) -> Option<(AnyScenario, &'static str)> {
         let timer_type = std::any::type_name::<<M::Protocol as crate::Protocol>::Timer>();

@@ -24,6 +24,9 @@ pub trait Listed: Send + Sync + 'static {
     /// See [`Model::reduced_scenarios`].
     const REDUCED_SCENARIOS: &'static [&'static str] = &[];
 
+    /// See [`Model::played`].
+    const PLAYED: Option<(&'static str, &'static [(&'static str, u64)])> = None;
+
     /// Returns the code through which the engines call the protocol. Overriding it changes only
     /// which crate compiles that code; see [`Adapter`].
     fn adapter() -> Adapter<Self::Protocol> {
@@ -122,6 +125,9 @@ impl<M: Listed> Model for M {
     }
     fn reduced_scenarios(&self) -> &'static [&'static str] {
         M::REDUCED_SCENARIOS
+    }
+    fn played(&self) -> Option<(&'static str, &'static [(&'static str, u64)])> {
+        M::PLAYED
     }
     fn bugs(&self) -> &'static [BugInfo] {
         M::INFO.bugs

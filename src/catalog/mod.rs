@@ -80,6 +80,11 @@ pub trait Model: Send + Sync + 'static {
     fn reduced_scenarios(&self) -> &'static [&'static str] {
         &[]
     }
+    /// Returns the scenario that `play` opens if none is named, with the parameters to override. It
+    /// should allow every fault that the protocol survives. The default is the first explored one.
+    fn played(&self) -> Option<(&'static str, &'static [(&'static str, u64)])> {
+        None
+    }
     /// Returns the known bugs that can be enabled.
     fn bugs(&self) -> &'static [BugInfo];
     /// Returns the bugs that simulation does not find in reasonable time, each with the reason.

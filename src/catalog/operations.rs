@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use crate::catalog::any::{AnyModel, Error, Request};
-use crate::catalog::{RequestError, Tables, build_with, resolve};
+use crate::catalog::{Engine, RequestError, Tables, build_with, resolve};
 use crate::conformance::{
     GeneratedTests, Log, LogReport, ProgressCallback, check_untyped, generate_untyped,
     untyped_log_of,
@@ -14,6 +14,7 @@ use crate::conformance::{
 use crate::counterexample::findings::finish_file;
 use crate::counterexample::finish::{Finished, Given, Shrinking};
 use crate::counterexample::{Counterexample, FileError, FoundBy, parse};
+use crate::explain::bug_step::first_buggy_step;
 use crate::explain::{CompactDiagram, Timeline};
 use crate::explore::{ExploreOptions, Limits};
 use crate::observer::Observer;
@@ -112,10 +113,39 @@ impl dyn AnyModel + '_ {
     pub fn play(&self, request: &Request) -> Result<Play, Error> {
         let scenario = build_requested(self, request)?;
         let play = Play::new(&scenario, &[]).highlighting(self.highlights());
-        if scenario.bug.is_none() {
-            return Ok(play);
+        let Some(bug) = &scenario.bug else { return Ok(play) };
+        let correct = build_system(self, &scenario.name, None, &scenario.parameters)?;
+        Ok(play.beside(&correct).describing_bug(self.bug_description(bug)))
+    }
+
+    /// Returns what `play` opens for `request`, whose scenario may be empty. It is then the one that
+    /// exposes the bug, or else the model's [choice](crate::catalog::Model::played) if that suits the
+    /// parameters, or else the first explored one.
+    ///
+    /// # Errors
+    /// The model has no such bug, or no scenario to explore.
+    pub fn request_to_play(&self, request: Request) -> Result<Request, RequestError> {
+        let with_scenario = |name: &str| Request { scenario: name.to_string(), ..request.clone() };
+        if !request.scenario.is_empty() {
+            return Ok(request);
         }
-        Ok(play.beside(&build_system(self, &scenario.name, None, &scenario.parameters)?))
+        if let Some(bug) = &request.bug {
+            return Ok(with_scenario(self.bug(bug)?.explored.0));
+        }
+        if let Some((scenario, settings)) = self.played() {
+            let mut played = with_scenario(scenario);
+            for (name, value) in settings {
+                played.parameters.entry(name.to_string()).or_insert(*value);
+            }
+            if build_requested(self, &played).is_ok() {
+                return Ok(played);
+            }
+        }
+        Ok(with_scenario(self.first_for(Engine::Explore)?.name))
+    }
+
+    fn bug_description(&self, bug: &str) -> Option<&'static str> {
+        self.bug(bug).ok().map(|bug| bug.about)
     }
 
     /// Returns the bug that a file names and the one that its protocol enables, if they differ.
@@ -148,7 +178,16 @@ impl dyn AnyModel + '_ {
     #[inline]
     pub fn diagram(&self, text: &str, file_name: &str) -> Result<CompactDiagram, Error> {
         let (file, scenario) = restore(self, text, file_name)?;
-        Ok(file.diagram(&scenario).highlighting(self.highlights()))
+        let diagram = file.diagram(&scenario).highlighting(self.highlights());
+        let Some(description) = file.bug.as_ref().and_then(|bug| self.bug_description(bug)) else {
+            return Ok(diagram);
+        };
+        let steps = file.unrecovered(&scenario).map_or_else(|| file.steps.clone(), |run| run.steps);
+        // The parameters may be valid only with the bug.
+        let correct = without_bug(self, &file, file_name).ok();
+        let step = correct
+            .and_then(|correct| first_buggy_step(&scenario, &correct, &steps, &file.invariant));
+        Ok(diagram.marking_bug(description, step))
     }
 
     /// Returns the SVG diagram of a saved counterexample.
@@ -178,10 +217,9 @@ impl dyn AnyModel + '_ {
         }
         let play = Play::new(&scenario, &file.steps).highlighting(self.highlights());
         let play = play.with_continuation(file.unrecovered(&scenario));
-        if file.bug.is_none() {
-            return Ok(play);
-        }
-        Ok(play.beside(&without_bug(self, &file, file_name)?))
+        let Some(bug) = &file.bug else { return Ok(play) };
+        let correct = without_bug(self, &file, file_name)?;
+        Ok(play.beside(&correct).describing_bug(self.bug_description(bug)))
     }
 
     /// Like `play_file`, but the correct protocol takes the steps, as far as it can.
@@ -199,7 +237,8 @@ impl dyn AnyModel + '_ {
         };
         let steps = file.unrecovered(&buggy).map_or_else(|| file.steps.clone(), |run| run.steps);
         let play = Play::new(&without_bug(self, &file, file_name)?, &steps);
-        Ok(play.highlighting(self.highlights()).beside(&buggy).departing_from(bug))
+        let play = play.highlighting(self.highlights()).describing_bug(self.bug_description(bug));
+        Ok(play.beside(&buggy).departing_from(bug))
     }
 
     /// Exports the states of a saved counterexample in the Informal Trace Format.

@@ -12,12 +12,13 @@ pub use crate::{
 
 /// Declares a model from fields of `ModelInfo`, and from the `PARAMETERS`, `SCENARIOS`, `BUGS` and
 /// `build` in scope. The calling crate compiles the model's `Adapter`. `with` names its list
-/// parameters.
+/// parameters, and `play` the scenario for playing.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! __model {
     (
         $(#[$meta:meta])* pub struct $model:ident for $protocol:ty $(, with $lists:ident)?;
+        $([play $played:literal $({ $($settings:tt)+ })?])?
         $($field:ident: $value:expr,)+
     ) => {
         $(#[$meta])*
@@ -37,6 +38,8 @@ macro_rules! __model {
 
             const REDUCED_SCENARIOS: &'static [&'static str] = REDUCED_SCENARIOS;
             $(const LIST_PARAMETERS: &'static [$crate::catalog::ListParameter] = $lists;)?
+            $(const PLAYED: Option<(&'static str, &'static [(&'static str, u64)])> =
+                Some(($played, $crate::__cell!(settings $($($settings)+)?)));)?
 
             #[inline(never)]
             fn adapter() -> $crate::catalog::Adapter<$protocol> {

@@ -5,9 +5,9 @@ use std::path::Path;
 use std::sync::Arc;
 
 use serde_json::json;
-use splitbrain::catalog::{AnyModel, Engine, Error, Request, choose_among};
+use splitbrain::catalog::{AnyModel, BugInfo, Engine, Error, Request, choose_among};
 use splitbrain::explore::{ExploreOptions, Limits, Peers, has_checkpoint};
-use splitbrain::report::{ExploreReport, Note, StopReason};
+use splitbrain::report::{CounterexampleReport, ExploreReport, Note, StopReason, SystemReport};
 use splitbrain::testing::memory::{cores, resident};
 use splitbrain::{Omission, Verdict};
 
@@ -16,6 +16,9 @@ use crate::arguments::{Explore, Invocation, SaveFlags};
 use crate::print::{self, Page};
 use crate::progress::{MORE_MEMORY, Watcher, memory_limit};
 use crate::session::{CliError, Session, exit, verdict_code};
+
+/// The most states of the search for a bug's own invariant, once another is known to be violated.
+const MAX_STATES_FOR_PROMISED: usize = 2_000_000;
 
 /// Explores a scenario, or opens it in Stateright's Explorer.
 pub(super) fn explore(
@@ -82,6 +85,10 @@ pub(super) fn explore(
             }
             error => CliError::from(error),
         })?;
+    let report = match bug.filter(|_| limits.only.is_none()) {
+        Some(bug) => prefer_promised(model, &request, &options, bug, report, &mut watcher),
+        None => report,
+    };
     let (has_resumed, remedy) = (watcher.has_resumed(), watcher.remedy());
     drop(watcher);
     if has_resumed && report.verdict.holds() {
@@ -108,6 +115,9 @@ pub(super) fn explore(
     }
     let mut output = save_and_format(session, model, &request, &report, &explore.saving)?;
     let page = &mut output.page;
+    if limits.only.is_none() && !limits.all_invariants {
+        name_promised(page, model, &report.system, &report.verdict);
+    }
     if let (Some(dir), exit::INCONCLUSIVE, false) =
         (&limits.checkpoint, output.code, report.exhausted)
     {
@@ -122,6 +132,61 @@ pub(super) fn explore(
         print::coverage::print(page, &report, &model.node_names(&request));
     }
     output.print(session)
+}
+
+/// Returns the report of a search for the invariant that `bug` is known to violate, if the `first`
+/// search has stopped at another one. Without such a violation, the first report stands.
+fn prefer_promised(
+    model: &dyn AnyModel,
+    request: &Request,
+    options: &ExploreOptions,
+    bug: &BugInfo,
+    mut first: ExploreReport,
+    watcher: &mut Watcher,
+) -> ExploreReport {
+    let limits = options.limits();
+    let is_promised = |report: &ExploreReport| matches!(&report.verdict, Verdict::Violated { invariant, .. } if invariant == bug.invariant);
+    let has_invariant = first.system.invariants.iter().any(|(name, ..)| name == bug.invariant);
+    // A checkpoint and the other processes belong to the first search.
+    let is_plain = !limits.all_invariants && limits.checkpoint.is_none() && limits.peers.is_none();
+    if first.counterexamples.is_empty() || is_promised(&first) || !has_invariant || !is_plain {
+        return first;
+    }
+
+    let only = Some(bug.invariant.to_string());
+    let states = limits.states.or(Some(MAX_STATES_FOR_PROMISED));
+    let options = ExploreOptions::from(Limits { only, states, ..limits.clone() })
+        .reduce(first.facts().is_reduced());
+    match model.explore_using(request, &options, watcher) {
+        Ok(mut second) if is_promised(&second) => {
+            let is_new = |found: &CounterexampleReport| {
+                second.counterexamples.iter().all(|other| other.invariant != found.invariant)
+            };
+            first.counterexamples.retain(is_new);
+            second.counterexamples.append(&mut first.counterexamples);
+            ExploreReport { system: first.system, ..second }
+        }
+        _ => first,
+    }
+}
+
+/// Names the invariant that the scenario's bug is known to violate, if the verdict has another.
+pub(super) fn name_promised(
+    page: &mut Page,
+    model: &dyn AnyModel,
+    system: &SystemReport,
+    verdict: &Verdict,
+) {
+    let bug = system.bug.as_deref().and_then(|bug| model.bug(bug).ok());
+    if let (Some(BugInfo { invariant: promised, .. }), Verdict::Violated { invariant, .. }) =
+        (bug, verdict)
+        && invariant != promised
+        && system.invariants.iter().any(|(name, ..)| name == promised)
+    {
+        let text =
+            format!("this bug can also violate {promised}; `--only {promised}` looks for that");
+        page.row("not shown", &text);
+    }
 }
 
 /// Joins the processes that a file lists.

@@ -389,6 +389,9 @@ pub(super) fn save_and_format(
     let others = saved.get(1..).unwrap_or_default();
     let other_commands = commands.get(1..).unwrap_or_default();
     metrics::other_failures(&mut page, session.opener(), &report, others, other_commands);
+    if flags.is_some() && campaign.only.is_none() && report.other_failures.is_empty() {
+        super::explore::name_promised(&mut page, model, &report.system, &report.verdict);
+    }
     if let Some(plan) = plan_file
         && session.programs.is_none()
     {

@@ -12,6 +12,7 @@ use crate::parts::crdt::{Change, Kind};
 model! {
     /// Replicated data types in the catalog.
     pub struct CrdtModel for Replication;
+    [play "storm-g-counter"]
 
     name: "crdt",
     about: "Data types that converge by merging: counters, registers, a flag, a set, a map and a \

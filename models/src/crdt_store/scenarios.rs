@@ -13,6 +13,7 @@ use crate::parts::crdt::Kind;
 model! {
     /// A gossiping store of replicated types in the catalog.
     pub struct CrdtStoreModel for Replica;
+    [play "storm-push" { keys: 2 }]
 
     name: "crdt_store",
     about: "A keyed store of values that converge by merging, spread by direct mail and by \

@@ -16,6 +16,7 @@ use crate::parts::named::nodes_named;
 model! {
     /// Leader election in the catalog.
     pub struct ElectionModel for Election, with LISTS;
+    [play "bully-return" { mortal: 9, callers: 1, reports: 100 }]
 
     name: "election",
     about: "Leader election with one interface: the bully algorithm, a ring with unique ids, and \

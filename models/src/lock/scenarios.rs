@@ -14,6 +14,7 @@ use super::{Bug, Input, Lock, SERVICE, Timer, invariants, store_invariants};
 model! {
     /// The lock service in the catalog.
     pub struct LockModel for Lock;
+    [play "small" { crashes: 1, restarts: 1 }]
 
     name: "lock",
     about: "A lock service that hands out leases, and a store that checks their fencing tokens.",

@@ -16,6 +16,7 @@ use crate::parts::quorum::{Phases, QuorumSystem};
 model! {
     /// Single-decree Paxos in the catalog.
     pub struct PaxosModel for Paxos, with LISTS;
+    [play "preempt" { turns: [], retries: 1 }]
 
     name: "paxos",
     about: "Single-decree Paxos: competing proposers and a set of acceptors choose one value.",
@@ -65,6 +66,8 @@ scenarios! {
         may_crash: MayCrash = MayCrash::Acceptor,
         /// Whether the scenario starts with two competing proposals.
         rivals: bool = false,
+        /// Whether a duel of two proposers is a goal.
+        duel: bool = false,
     }
 
     /// Two proposers run one ballot each; at most one of their values is chosen.
@@ -85,6 +88,9 @@ scenarios! {
         => { may_crash: MayCrash::Any },
     /// Two proposers compete on reliable links, and the higher ballot succeeds.
     explore "wide-reliable" { acceptors: 2, nacks: 1, set-links: 0 } => { quiescence: true },
+    /// Two proposers preempt each other in turn. In a simulation, any node may crash.
+    wide "preempt" { nacks: 1, turns: [1], set-links: 0 }
+        => { may_crash: MayCrash::Any, duel: true },
     /// Three ballots: the first proposer retries, with or without overtaking the second.
     deep "retry" { turns: [1] },
     /// Three of four must promise, so two are enough to accept.
@@ -143,6 +149,9 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Paxos>, String> {
             rivals(acceptors, proposers)?,
         );
     }
+    if can_duel(request) && request.get("turns") > 0 {
+        scenario = scenario.after("both complete phase 1, and p1 is refused", preemption()?);
+    }
     let is_reliable = request.get("set-links") == 0 && request.get("crashes") == 0;
     let quiescence = Setup::new(request).quiescence && is_reliable;
     if quiescence {
@@ -153,6 +162,32 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Paxos>, String> {
         .invariant_if(Setup::new(request).recovery, invariants::eventually_learned())
         .invariant_if(quiescence, invariants::highest_ballot_wins())
         .with_goals(goals(request)))
+}
+
+/// Returns whether a duel is a goal, and the parameters leave a minority and a retry for it.
+fn can_duel(request: &ScenarioRequest<'_>) -> bool {
+    let can_retry = match request.list("turns").first() {
+        Some(proposer) => *proposer == 1,
+        None => request.get("retries") > 0,
+    };
+    Setup::new(request).duel
+        && request.get("proposers") > 1
+        && request.get("acceptors") == 3
+        && request.get("prepare") + request.get("accept") == 0
+        && request.get("nacks") == 1
+        && can_retry
+}
+
+/// Returns the steps after which p2 has preempted p1. A search would let p1 time out before that.
+fn preemption() -> Result<Vec<Step<Paxos>>, String> {
+    let [a2, p1, p2] = [1, 3, 4].map(NodeId);
+    let ballot = Ballot::first_of(p1);
+    let accept = Message::Accept { ballot, value: Value(1) };
+    let nack = Message::Nack { ballot, promised: Ballot::first_of(p2) };
+    let mut steps = rivals(3, 2)?;
+    steps.push(Step::new(a2, Act::Deliver { from: p1, message: accept }));
+    steps.push(Step::new(p1, Act::Deliver { from: a2, message: nack }));
+    Ok(steps)
 }
 
 /// Returns the requested quorums.
@@ -224,6 +259,7 @@ fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<Paxos>> {
         (true, invariants::learned()),
         (contested, invariants::adopted()),
         (contested && nonzero("nacks") && retried, invariants::retried_after_nack()),
+        (can_duel(request), invariants::duel()),
         (crashes && !at_proposer || is_simulation, invariants::vote_survives_restart()),
         (crashes && at_proposer || is_simulation, invariants::ballot_survives_restart()),
     ])

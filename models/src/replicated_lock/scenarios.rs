@@ -22,6 +22,7 @@ use crate::raft;
 model! {
     /// The replicated lock in the catalog.
     pub struct ReplicatedLockModel for ReplicatedLock, with LISTS;
+    [play "storm" { clients: 2, crashes: 1, restarts: 1 }]
 
     name: "replicated_lock",
     about: "A lock service with leases and fencing tokens, replicated by Raft so that it survives \

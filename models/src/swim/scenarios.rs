@@ -17,6 +17,7 @@ use crate::parts::named::nodes_named;
 model! {
     /// SWIM in the catalog.
     pub struct SwimModel for Swim, with LISTS;
+    [play "any-restart"]
 
     name: "swim",
     about: "SWIM: group membership by round-robin probing, indirect probes, refutable suspicion, \
@@ -73,6 +74,8 @@ scenarios! {
         churn: bool = false,
         /// Whether to check that a restart keeps a node inside or outside the group.
         membership: bool = false,
+        /// Whether any node may crash, whatever `mortal` says.
+        any_may_crash: bool = false,
         /// The goals.
         goals: &'static [fn() -> Goal<Swim>] = &[all_alive_again],
     }
@@ -83,6 +86,8 @@ scenarios! {
     explore "crash" { crashes: 1, turns: [1, 1, 1, 3, 1] } => { goals: &[crash_confirmed] },
     /// n1 crashes and restarts, in its next incarnation.
     explore "rejoined" { crashes: 1, restarts: 1, turns: [1, 1, 1] },
+    /// Any member crashes and restarts.
+    explore "any-restart" { crashes: 1, restarts: 1, turns: [1, 1, 1] } => { any_may_crash: true },
     /// n2 leaves and rejoins while n0 times out early.
     explore "left" { inputs: 2, turns: [1, 1] } => { goals: &[departure_known, all_alive_again] },
     /// n2 joins a group of two, one of whom suspects the other.
@@ -160,6 +165,9 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Swim>, String> {
         .faults(request.faults())
         .may_crash(nodes_named(request, "mortal", 0..nodes as u8, hint)?)
         .simulation(simulation(request));
+    if Setup::new(request).any_may_crash {
+        scenario.may_crash = None;
+    }
     if assumes_timing {
         // A crash or a partition would make a probe time out. The short suspicion of a search
         // outlasts only its few drops, and a simulation has no such budget.
