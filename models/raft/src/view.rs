@@ -8,7 +8,7 @@ use splitbrain::play::{Label, StateView};
 
 use crate::parts::Text;
 use crate::parts::machine::StateMachine;
-use crate::{Event, Input, Leader, Message, Payload, Raft, Reads, Role, State};
+use crate::{Configuration, Event, Input, Leader, Message, Payload, Raft, Reads, Role, State};
 
 impl<S: StateMachine> Raft<S> {
     /// Describes a server by its role, term, vote and log. A protocol that embeds Raft can add its
@@ -27,13 +27,19 @@ impl<S: StateMachine> Raft<S> {
     /// Describes the vote, the configuration if it can change, and the log.
     pub(crate) fn describe_durable(&self, state: &State<S>, view: &mut StateView) {
         view.field("voted_for", state.voted_for);
-        if self.options.members.is_some() || state.log.last_change().is_some() {
+        let can_change = self.options.members.is_some() || state.log.last_change().is_some();
+        if can_change {
+            let in_log = state.log.last_change().map(|(_, members)| &members.voters);
+            view.optional("voters_in_log", in_log.filter(|it| **it != state.members.voters));
             view.field("voters", &state.members.voters);
-            view.optional("next", &state.members.next);
+            view.optional("new_voters", &state.members.next);
             view.optional("learners", &state.members.learners);
         }
         let base = u64::from(state.log.base().index.0);
         let log = view.log("log").snapshot(base).commit(state.commit.0.into());
+        if can_change {
+            log.with_values();
+        }
         for (index, entry) in (base + 1..).zip(state.log.entries().iter()) {
             log.entry(index, entry.term, Brief(&entry.payload));
         }
@@ -85,7 +91,17 @@ impl<C: Debug> Debug for Brief<'_, C> {
         match self.0 {
             Payload::Command(request) => write!(f, "{:?}", request.brief()),
             Payload::Noop => f.write_str("Noop"),
-            Payload::Members(members) => write!(f, "{members}"),
+            Payload::Members(members) => {
+                let Configuration { voters, next, learners } = &**members;
+                match next {
+                    Some(next) => write!(f, "JointConfig(old {voters:?}, new {next:?}")?,
+                    None => write!(f, "Config({voters:?}")?,
+                }
+                if !learners.is_empty() {
+                    write!(f, ", learners {learners:?}")?;
+                }
+                f.write_str(")")
+            }
         }
     }
 }
@@ -114,7 +130,7 @@ pub(crate) fn message<S: StateMachine>(message: &Message<S>) -> Option<Label> {
 pub(crate) fn input<C: Debug>(input: &Input<C>) -> Label {
     match input {
         Input::Command(request) => Label::new("Command").value(request.brief()),
-        Input::Read(request) => Label::new("Read").value(request.brief()),
+        Input::Read(request) => Label::new("Query").value(request.brief()),
         Input::Change(request) => {
             Label::new("Change").value(&request.command).source("an operator")
         }
@@ -129,7 +145,8 @@ pub(crate) fn event<S: StateMachine>(event: &Event<S>) -> Option<Label> {
             Some(label.field("output", output))
         }
         // These say why the state has changed.
-        Event::RolledBack | Event::Retired { .. } | Event::SteppedDown { .. } => None,
+        Event::RolledBack => Some(Label::new("ConfigEntryRemoved")),
+        Event::Retired { .. } | Event::SteppedDown { .. } => None,
         // The role or the log shows these.
         Event::Elected { .. }
         | Event::Stored { .. }

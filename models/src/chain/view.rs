@@ -4,10 +4,12 @@ use splitbrain::NodeId;
 use splitbrain::play::{Label, StateView};
 
 use super::{Event, Input, Message, Server, Standing, State};
-use crate::parts::counted::{briefs, describe_buffered};
+use crate::parts::counted::{self, briefs, describe_buffered};
 use crate::parts::layout::{Layout, Life};
 
 pub(super) fn state(state: &State, view: &mut StateView) {
+    counted::explain(view);
+    view.legend("an update is dirty until the tail has acknowledged it");
     match state {
         State::Master(master) => layout(&master.layout, view),
         State::Server(server) => {

@@ -171,7 +171,7 @@ impl Protocol for Clocks {
     }
 
     fn describe_state(&self, state: &State, view: &mut StateView) {
-        view::state(state, view);
+        view::state(self, state, view);
     }
 
     fn describe_event(&self, event: &Event) -> Option<Label> {

@@ -187,7 +187,10 @@ fn check_in_sync(_: &Replica, nodes: &Nodes<Replica>) -> InvariantResult {
             return Ok(());
         }
         let (one, other) = (NodeId::at(one), NodeId::at(other));
-        let (first, second) = (&first.state.seen, &second.state.seen);
+        let [first, second] = [first, second].map(|node| match node.state.seen.to_string() {
+            none if none.is_empty() => "nothing".to_string(),
+            updates => updates,
+        });
         violated(format!("{one} has seen {first}, and {other} {second}"))
     })
 }

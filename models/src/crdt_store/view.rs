@@ -12,6 +12,8 @@ use crate::parts::dots::DotContext;
 const MAX_LISTED: usize = 6;
 
 pub(super) fn state(protocol: &Replica, store: &Store, view: &mut StateView) {
+    view.legend("keys are letters; n0.2 is the second update made at n0");
+    view.legend("digest: the updates that a store has seen, where n0:2 stands for n0.1 and n0.2");
     let mut entries = store.entries.clone();
     for key in (0..).map(Key).take(protocol.kinds.len()) {
         entries.get_or_insert_with(key, || protocol.empty_entry(key, view.me().into()).into());
@@ -21,6 +23,9 @@ pub(super) fn state(protocol: &Replica, store: &Store, view: &mut StateView) {
     }
     for (key, entry) in &entries {
         for (name, part) in entry.value.metadata() {
+            if name == "tags" {
+                view.legend("tags are numbered within their set, and not like updates");
+            }
             view.optional(&format!("{key:?}.{name}"), part);
         }
         if entry.value.replica() != view.me().into() {
@@ -43,7 +48,7 @@ pub(super) fn message(message: &Message) -> Label {
     let mut label = Label::new("Entries");
     for (key, entry) in entries {
         let (value, updates) = (entry.value.shown_value(), digest(&entry.version));
-        label = label.value(format_args!("{key:?} = {value:?} after {updates:?}"));
+        label = label.value(format_args!("{key:?} = {value:?} with the updates {updates:?}"));
     }
     match seen {
         Some(seen) => label.field("digest", digest(seen)),

@@ -69,6 +69,7 @@ mod invariants;
 pub mod randomized;
 pub mod ring;
 mod scenarios;
+mod view;
 
 use std::fmt;
 
@@ -295,27 +296,25 @@ impl Protocol for Election {
         }
     }
 
+    fn assumes(&self) -> Option<String> {
+        let has_detector = !matches!(self.algorithm, Algorithm::Randomized { .. });
+        has_detector.then(|| "`Suspect` is reported only for a node that has crashed".to_string())
+    }
+
+    fn describe_state(&self, state: &State, view: &mut StateView) {
+        view::state(self.algorithm, state, view);
+    }
+
+    fn describe_message(&self, message: &Message) -> Option<Label> {
+        view::message(message)
+    }
+
     fn describe_input(&self, input: &Input) -> Option<Label> {
         if let Input::Report(suspect) = input { Some(suspect.label()) } else { None }
     }
 
-    /// Only the bully algorithm has no field that says who leads.
-    fn describe_state(&self, state: &State, view: &mut StateView) {
-        let State::Bully(member) = state else { return };
-        match *member {
-            bully::Member::Normal { coordinator } if coordinator == view.me() => {
-                view.leading_role("Coordinator");
-            }
-            bully::Member::Normal { coordinator } => {
-                view.role("Normal");
-                view.field("coordinator", coordinator);
-            }
-            bully::Member::Electing => view.role("Electing"),
-            bully::Member::Waiting { stopped_by } => {
-                view.role("Waiting");
-                view.optional("stopped_by", stopped_by);
-            }
-        }
+    fn describe_event(&self, event: &Event) -> Option<Label> {
+        Some(view::event(event))
     }
 }
 

@@ -6,6 +6,9 @@ use super::{Client, Event, Fence, Message, Stance, State, Store};
 use crate::formatting::Text;
 
 pub(super) fn state(state: &State, view: &mut StateView) {
+    view.legend(
+        "until: the end of a lease on the node's own clock; a client ends it early, for skew",
+    );
     match state {
         State::Service(service) => {
             view.field("token", service.issued);

@@ -9,12 +9,14 @@ use crate::parts::table::Table;
 use crate::parts::version_vector::VersionVector;
 
 pub(super) fn state(protocol: &MultiLeader, leader: &Leader, view: &mut StateView) {
+    view.legend("each write stores a new value, named after it: n0.2 is the second write at n0");
+    view.legend("{n0: 2} stands for all writes up to n0.2");
     for (key, own) in leader.values.iter().enumerate() {
         view.field(&format!("key{key}"), versions(protocol, own));
     }
     view.field("seen", vector(&leader.seen));
     for draft in &leader.drafts {
-        view.field(&format!("editor{}_context", draft.editor), vector(&draft.context));
+        view.field(&format!("editor{}_has_seen", draft.editor), vector(&draft.context));
     }
 }
 
@@ -36,8 +38,8 @@ pub(super) fn message(protocol: &MultiLeader, message: &Message) -> Label {
     match message {
         Message::Update(update) => Label::new("Update")
             .field("key", update.key)
-            .field("write", update.dot)
-            .field("after", vector(&update.after))
+            .field("value", update.dot)
+            .field("depends_on", vector(&update.after))
             .field("replaces", vector(&update.context)),
         Message::Store { seen, values } => {
             let mut label = Label::new("Store");
@@ -53,8 +55,10 @@ pub(super) fn message(protocol: &MultiLeader, message: &Message) -> Label {
 
 pub(super) fn event(event: &Event) -> Option<Label> {
     match event {
-        Event::Opens { shown, .. } => Some(Label::new("Shows").value(shown)),
-        Event::Writes { .. } | Event::Sees { .. } => Some(Label::hidden()),
-        Event::Misses(_) | Event::Loses(_) => None,
+        Event::Opens { shown, .. } => Some(Label::new("Read").field("values", shown)),
+        Event::Writes { dot, .. } => Some(Label::new("Wrote").field("value", dot)),
+        Event::Loses(dot) => Some(Label::new("ReportsLoss").field("value", dot)),
+        Event::Misses(dot) => Some(Label::new("LacksCauses").field("of", dot)),
+        Event::Sees { .. } => Some(Label::hidden()),
     }
 }

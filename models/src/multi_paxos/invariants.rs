@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use splitbrain::engine::Data;
 use splitbrain::invariants::Agreement;
+use splitbrain::play::remark;
 use splitbrain::{
     Goal, Invariant, InvariantError, InvariantResult, NodeId, Nodes, Observed, RecoveryConfig,
     Units, data, violated,
@@ -11,6 +12,7 @@ use splitbrain::{
 
 use super::MultiPaxos;
 use super::state::{Event, Proposal, Role, Slot, Timer, Value};
+use super::view::Brief;
 use crate::parts::ballot::Ballot;
 use crate::parts::machine::{Replies, StateMachine};
 use crate::parts::quorum::QuorumSystem;
@@ -75,9 +77,9 @@ impl<C: Data> Votes<C> {
             return Ok(());
         }
         let acceptors = acceptors.clone();
-        self.choose(slot, &proposal.value, || {
-            format!("{acceptors:?} accepted it in ballot {}", proposal.ballot)
-        })
+        let evidence = || format!("{acceptors:?} accepted it in ballot {}", proposal.ballot);
+        remark(|| format!("{:?} is chosen in slot {slot}: {}", Brief(&proposal.value), evidence()));
+        self.choose(slot, &proposal.value, evidence)
     }
 
     /// Records that `value` is chosen in `slot`. `evidence` describes the evidence.

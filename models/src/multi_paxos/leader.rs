@@ -1,6 +1,7 @@
 //! Phase 1 at a candidate, and phase 2 at a leader.
 
 use splitbrain::NodeId;
+use splitbrain::play::remark;
 
 use super::state::{Event, Message, Pending, Proposal, Role, Slot, Slots, State, Timer, Value};
 use super::{Bug, HEARTBEAT, MultiPaxos, Out, reset_election_timer};
@@ -50,6 +51,8 @@ impl<S: StateMachine> MultiPaxos<S> {
         let promises = promises.clone();
         let reported = reported.clone();
         if self.is_prepared(&promises, out) {
+            let (me, ballot) = (out.me(), state.promised);
+            remark(|| format!("{me} leads ballot {ballot}, counting the promises of {promises:?}"));
             self.become_leader(state, reported, out);
         }
     }

@@ -325,7 +325,7 @@ impl<S: StateMachine> Protocol for MultiPaxos<S> {
     }
 
     fn describe_state(&self, state: &State<S>, view: &mut StateView) {
-        view::state(state, view);
+        view::state(&self.phases, state, view);
     }
 }
 

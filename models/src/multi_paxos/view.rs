@@ -1,23 +1,35 @@
 //! What diagrams show of a replica: the value in each slot, and which are chosen.
 
 use std::collections::BTreeMap;
-use std::fmt::Debug;
+use std::fmt::{self, Debug};
 
 use splitbrain::play::{Label, StateView};
 
 use super::{Event, Message, Proposal, Role, Slots, State, Value};
-use crate::formatting::Text;
+use crate::parts::ballot::Ballot;
 use crate::parts::machine::StateMachine;
+use crate::parts::quorum::Phases;
 
-pub(super) fn state<S: StateMachine>(state: &State<S>, view: &mut StateView) {
+pub(super) fn state<S: StateMachine>(phases: &Phases, state: &State<S>, view: &mut StateView) {
+    view.legend(Ballot::LEGEND);
+    view.legend("c0#1 is request 1 of client c0");
+    phases.explain(view);
     match &state.role {
         Role::Follower => view.role("Follower"),
         Role::Candidate { .. } => view.role("Candidate"),
         Role::Leader { .. } => view.leading_role("Leader"),
     }
     view.field("promised", state.promised.shown());
-    view.field("accepted", by_slot(&state.accepted, proposal));
-    view.optional("chosen", by_slot(&state.chosen, value));
+    let accepted = view.log("accepted").with_values();
+    for (slot, proposal) in state.accepted.iter() {
+        accepted.entry(slot.0.into(), proposal.ballot, Brief(&proposal.value));
+    }
+    if state.chosen.last().0 > 0 {
+        let chosen = view.log("chosen").with_values().commit_all();
+        for (slot, value) in state.chosen.iter() {
+            chosen.entry(slot.0.into(), (), Brief(value));
+        }
+    }
     view.optional("executed", state.executed.0);
 
     match &state.role {
@@ -39,15 +51,20 @@ fn by_slot<'a, T, V>(slots: &'a Slots<T>, show: impl Fn(&'a T) -> V) -> BTreeMap
     slots.iter().map(|(slot, item)| (slot.0, show(item))).collect()
 }
 
-fn value<C: Debug>(value: &Value<C>) -> Text {
-    match value {
-        Value::NoOp => Text("no-op".to_string()),
-        Value::Command(request) => Text(format!("{:?}", request.brief())),
+/// A value that is formatted only if it is shown. Most slots of a long log are not.
+pub(super) struct Brief<'a, C>(pub(super) &'a Value<C>);
+
+impl<C: Debug> Debug for Brief<'_, C> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.0 {
+            Value::NoOp => f.write_str("no-op"),
+            Value::Command(request) => request.brief().fmt(f),
+        }
     }
 }
 
-fn proposal<C: Debug>(proposal: &Proposal<C>) -> Text {
-    Text(format!("{:?} in {}", value(&proposal.value), proposal.ballot))
+fn proposal<C: Debug>(proposal: &Proposal<C>) -> impl Debug {
+    (proposal.ballot, Brief(&proposal.value))
 }
 
 pub(super) fn message<C: Debug>(message: &Message<C>) -> Option<Label> {
@@ -58,17 +75,20 @@ pub(super) fn message<C: Debug>(message: &Message<C>) -> Option<Label> {
         Message::Accept { ballot, slot, value: proposed } => Label::new("Accept")
             .field("ballot", ballot)
             .field("slot", slot.0)
-            .field("value", value(proposed)),
+            .field("value", Brief(proposed)),
         Message::Chosen { slot, value: chosen } => {
-            Label::new("Chosen").field("slot", slot.0).field("value", value(chosen))
+            Label::new("Chosen").field("slot", slot.0).field("value", Brief(chosen))
         }
-        Message::Learned { values } => Label::new("Learned").value(by_slot(values, value)),
+        Message::Learned { values } => Label::new("Learned").value(by_slot(values, Brief)),
         Message::Forward(request) => Label::new("Forward").value(request.brief()),
-        Message::Prepare { .. }
-        | Message::Accepted { .. }
-        | Message::Preempted { .. }
-        | Message::Heartbeat { .. }
-        | Message::Learn { .. } => return None,
+        Message::Prepare { ballot, first } => {
+            Label::new("Prepare").field("ballot", ballot).field("from_slot", first.0)
+        }
+        Message::Heartbeat { ballot, executed } => {
+            Label::new("Heartbeat").field("ballot", ballot).field("executed", executed.0)
+        }
+        Message::Learn { first } => Label::new("Learn").field("from_slot", first.0),
+        Message::Accepted { .. } | Message::Preempted { .. } => return None,
     })
 }
 
@@ -79,7 +99,7 @@ pub(super) fn event<S: StateMachine>(event: &Event<S>) -> Option<Label> {
             Some(label.field("output", output))
         }
         Event::Executed { slot, value: executed } => {
-            Some(Label::new("Executed").field("slot", slot.0).field("value", value(executed)))
+            Some(Label::new("Executed").field("slot", slot.0).field("value", Brief(executed)))
         }
         Event::TookOver { .. } | Event::CaughtUp { .. } => None,
         // The state shows these.

@@ -26,6 +26,9 @@ impl Ballot {
     /// Below every ballot in use.
     pub const NONE: Ballot = Ballot { round: 0, proposer: NodeId(0) };
 
+    /// Explains the notation of ballots in diagrams.
+    pub(crate) const LEGEND: &str = "a ballot is written round.proposer, and ordered in that way";
+
     /// Returns it as views show it. [`Ballot::NONE`] belongs to no node.
     pub(crate) fn shown(self) -> Text {
         Text(if self == Ballot::NONE { "None".to_string() } else { self.to_string() })

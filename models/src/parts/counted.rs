@@ -49,6 +49,13 @@ pub(crate) fn briefs(requests: &[Request]) -> Vec<Text> {
     requests.iter().map(Request::brief).collect()
 }
 
+/// Explains the requests and their answers.
+pub(crate) fn explain(view: &mut StateView) {
+    view.legend(
+        "c0#1 is request 1 of client c0; an update adds 1 to a counter, and a query reads it",
+    );
+}
+
 /// Shows the updates that wait for earlier ones, by their numbers.
 pub(crate) fn describe_buffered(history: &InOrder<Request>, view: &mut StateView) {
     let early = history.early().iter().map(|(number, update)| (number.0, update.brief()));

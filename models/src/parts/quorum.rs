@@ -8,6 +8,7 @@
 
 use std::fmt;
 
+use splitbrain::play::StateView;
 use splitbrain::{NodeId, data};
 
 /// Defines which sets of nodes are quorums. Every superset of a quorum is a quorum.
@@ -88,6 +89,17 @@ impl QuorumSystem {
                 (0..*columns).any(|column| (0..*rows).all(|row| has(row * columns + column)))
             }
         }
+    }
+
+    /// Describes the system, with the nodes of each row or column of a grid.
+    fn in_words(&self) -> String {
+        let line = match self {
+            QuorumSystem::Rows { .. } => "row",
+            QuorumSystem::Columns { .. } => "column",
+            QuorumSystem::Count { .. } | QuorumSystem::Weights { .. } => return self.to_string(),
+        };
+        let quorums = self.minimal_quorums().into_iter().map(|quorum| format_nodes(&quorum));
+        format!("a {line} ({})", Vec::from_iter(quorums).join(" or "))
     }
 
     /// Returns the minimal quorums, each sorted, ordered by size and then lexicographically.
@@ -193,6 +205,12 @@ impl Phases {
             )),
             None => Ok(Phases { prepare, accept }),
         }
+    }
+
+    /// Adds both quorum systems to the legend of a diagram.
+    pub(crate) fn explain(&self, view: &mut StateView) {
+        let [prepare, accept] = [&self.prepare, &self.accept].map(QuorumSystem::in_words);
+        view.legend(&format!("quorums: {prepare} must promise, and {accept} must accept"));
     }
 
     /// Creates the phases without checking intersection, to demonstrate what goes wrong.

@@ -1,11 +1,12 @@
 //! The invariants and goals of Paxos (the three requirements of §2.1, and what they rest on).
 
 use splitbrain::invariants::{Agreement, Validity};
+use splitbrain::play::remark;
 use splitbrain::{
     Goal, Invariant, InvariantError, NodeId, Observed, RecoveryConfig, data, violated,
 };
 
-use super::{Event, Paxos, Phase, Propose, State, Value, Vote};
+use super::{Event, Paxos, Phase, Propose, Proposer, State, Value, Vote};
 use crate::parts::ballot::Ballot;
 use crate::parts::quorum::{Phases, QuorumSystem};
 
@@ -42,8 +43,13 @@ impl Votes {
     /// Records an acceptor's vote. Votes of different ballots do not add up, even for the same
     /// value.
     pub fn cast(&mut self, voter: NodeId, vote: Vote) {
+        self.count(voter, vote);
+    }
+
+    /// Records a vote, and returns the voters if it chooses a new value.
+    fn count(&mut self, voter: NodeId, vote: Vote) -> Option<Vec<NodeId>> {
         if self.chosen.contains(&vote.value) {
-            return;
+            return None;
         }
         let index = match self.open.binary_search_by_key(&vote, |(open, _)| *open) {
             Ok(index) => index,
@@ -56,10 +62,14 @@ impl Votes {
         if let Err(index) = voters.binary_search(&voter) {
             voters.insert(index, voter);
         }
-        if self.quorums.is_quorum(voters) {
-            self.chosen.push(vote.value);
-            self.open.retain(|(open, _)| open.value != vote.value);
+        if !self.quorums.is_quorum(voters) {
+            return None;
         }
+
+        let voters = std::mem::take(voters);
+        self.chosen.push(vote.value);
+        self.open.retain(|(open, _)| open.value != vote.value);
+        Some(voters)
     }
 
     /// Returns the values chosen so far. More than one violates agreement, which is checked
@@ -104,7 +114,12 @@ fn agreement(votes: Votes) -> Invariant<Paxos> {
             let Observed::Event { node, event: Event::Accepted(vote), .. } = observed else {
                 return Ok(());
             };
-            votes.cast(*node, *vote);
+            if let Some(voters) = votes.count(*node, *vote) {
+                let Vote { ballot, value } = vote;
+                remark(|| {
+                    format!("{value} is chosen: {voters:?} have accepted it in ballot {ballot}")
+                });
+            }
             match votes.chosen() {
                 [first, .., second] => violated(format!(
                     "{second} is chosen in ballot {} by the vote of {node}, but {first} was chosen \
@@ -245,6 +260,37 @@ pub(super) fn retried_after_nack() -> Goal<Paxos> {
         "nack-heeded",
         "A rejected proposer starts a ballot above the one that preempted it.",
         |event| matches!(event, Event::TriedHigher { .. }),
+    )
+}
+
+/// The start of the duel of §2.4. Two accepted values show that both first ballots got to phase 2,
+/// and that neither has chosen its value.
+pub(super) fn duel() -> Goal<Paxos> {
+    Goal::nodes(
+        "proposers-duel",
+        "Two proposers preempt each other in turn: each completes phase 1, and only a minority \
+         accepts its proposal.",
+        |paxos, nodes| {
+            let (mut votes, mut proposers) = (Vec::new(), Vec::new());
+            for (id, node) in (0..).map(NodeId).zip(nodes) {
+                match &node.state {
+                    State::Acceptor(acceptor) => votes.extend(acceptor.accepted.zip(Some(id))),
+                    State::Proposer(proposer) => proposers.push(proposer),
+                }
+            }
+            let is_open = |(vote, _): &(Vote, NodeId)| {
+                let voters = votes.iter().filter(|(other, _)| other == vote).map(|(_, id)| *id);
+                vote.ballot.round == 1 && !paxos.phases.accept.is_quorum(&Vec::from_iter(voters))
+            };
+            let has_preempted = |winner: &&Proposer| {
+                matches!(winner.phase, Phase::Proposing { .. })
+                    && winner.ballot.round > 1
+                    && proposers.iter().any(|it| it.phase == Phase::Refused { by: winner.ballot })
+            };
+            votes.iter().any(|(vote, _)| vote.value != votes[0].0.value)
+                && votes.iter().all(is_open)
+                && proposers.iter().any(has_preempted)
+        },
     )
 }
 

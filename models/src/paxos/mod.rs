@@ -242,7 +242,7 @@ impl Protocol for Paxos {
     }
 
     fn describe_state(&self, state: &State, view: &mut StateView) {
-        view::state(state, view);
+        view::state(self, state, view);
     }
 
     fn describe_message(&self, message: &Message) -> Option<Label> {

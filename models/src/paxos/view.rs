@@ -4,14 +4,18 @@ use std::fmt::Debug;
 
 use splitbrain::play::{Label, StateView};
 
-use super::{Message, Phase, Proposer, State, Value, Vote};
+use super::{Message, Paxos, Phase, Proposer, State, Value, Vote};
 use crate::formatting::Text;
+use crate::parts::ballot::Ballot;
 
-pub(super) fn state(state: &State, view: &mut StateView) {
+pub(super) fn state(protocol: &Paxos, state: &State, view: &mut StateView) {
+    view.legend(Ballot::LEGEND);
+    protocol.phases.explain(view);
     match state {
         State::Acceptor(acceptor) => {
             view.role("Acceptor");
             view.field("promised", acceptor.promised.shown());
+            view.pin("promised", acceptor.promised.shown());
             view.field("accepted", acceptor.accepted.map(proposal));
         }
         State::Proposer(proposer) => self::proposer(proposer, view),
@@ -40,7 +44,7 @@ fn proposer(Proposer { ballot, own, phase }: &Proposer, view: &mut StateView) {
             view.optional("accepted_by", accepted);
         }
         Phase::Refused { by } => view.field("refused_for", by),
-        Phase::Learned(value) => view.field("chosen", value),
+        Phase::Learned(value) => view.field("learned", value),
     }
 }
 

@@ -3,16 +3,18 @@
 use splitbrain::play::{Label, StateView};
 
 use super::{Event, Input, Message, Server, State};
-use crate::parts::counted::{briefs, describe_buffered};
+use crate::parts::counted::{self, briefs, describe_buffered};
 use crate::parts::table::Table;
 
 pub(super) fn state(state: &State, view: &mut StateView) {
+    counted::explain(view);
+    view.legend("timers: Dead suspects a silent server, perhaps falsely; Repeat pings and resends");
     match state {
         State::Service(service) => {
             view.field("view", service.view.number);
             view.field("primary", service.view.primary);
             view.field("backups", &service.view.backups);
-            view.field("acknowledged", service.acknowledged);
+            view.field("view_confirmed", service.acknowledged);
             view.field("alive", &service.alive);
         }
         State::Server(own) => server(own, view),

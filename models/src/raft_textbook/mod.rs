@@ -36,7 +36,7 @@ mod bugs;
 mod invariants;
 mod scenarios;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use splitbrain::engine::RuntimeHooks;
 use splitbrain::play::{Label, StateView};
@@ -310,6 +310,40 @@ impl Protocol for RaftTextbook {
         for (index, entry) in (1..).zip(server.log.iter()) {
             log.entry(index, entry.term, &entry.command);
         }
+    }
+
+    fn describe_state(&self, server: &Server, view: &mut StateView) {
+        match &server.role {
+            Role::Follower => view.role("Follower"),
+            Role::Candidate { .. } => view.role("Candidate"),
+            Role::Leader { .. } => view.leading_role("Leader"),
+        }
+        view.field("term", server.term);
+        self.visualize(server, view);
+        match &server.role {
+            // A candidate's own vote is in `voted_for`.
+            Role::Candidate { votes } if votes.len() > 1 => view.field("votes", votes),
+            Role::Leader { matched } => {
+                let matched = (0..).map(NodeId).zip(matched.iter().map(|index| index.0));
+                view.optional("match_index", BTreeMap::from_iter(matched.filter(|it| it.1 > 0)));
+            }
+            Role::Follower | Role::Candidate { .. } => {}
+        }
+    }
+
+    fn describe_message(&self, message: &Message) -> Option<Label> {
+        let Message::Append { term, prev_index, prev_term, entries, commit } = message else {
+            return None;
+        };
+        let entries = Vec::from_iter(entries.iter().map(|entry| (entry.term, &entry.command)));
+        let label = Label::new("Append").field("term", term).field("prev_index", prev_index);
+        Some(
+            label.field("prev_term", prev_term).field("entries", entries).field("commit", commit.0),
+        )
+    }
+
+    fn describe_event(&self, event: &Event) -> Option<Label> {
+        matches!(event, Event::Elected { .. }).then(Label::hidden)
     }
 
     fn describe_input(&self, input: &Input) -> Option<Label> {

@@ -8,13 +8,16 @@ use crate::lock::store::UsesStore;
 use crate::lock::{self, Stance};
 
 pub(super) fn state(protocol: &ReplicatedLock, state: &State, view: &mut StateView) {
+    view.legend(
+        "a lease lasts until a time on the node's own clock; a client ends it early, for skew",
+    );
     match state {
         State::Server(server) => {
             protocol.raft.describe_log(&server.raft, view);
             let lock = server.lock();
             view.optional("token", lock.issued.0);
             view.optional("holder", lock.lease.map(|lease| lease.holder));
-            view.optional("stretch", lock.lease.map(|lease| lease.stretch.0));
+            view.optional("lease_number", lock.lease.map(|lease| lease.stretch.0));
             view.optional("until", server.count.map(|count| count.until));
         }
         State::Client(client) => {
@@ -23,6 +26,10 @@ pub(super) fn state(protocol: &ReplicatedLock, state: &State, view: &mut StateVi
                 plain.stance = Stance::Waiting;
             }
             lock::view::client(&plain, view);
+            if client.asked.is_some() {
+                view.field("asks", client.server);
+                view.pin("asks", client.server);
+            }
             // The lease is counted from then.
             view.optional("asked_at", client.asked.map(|asked| asked.since));
         }

@@ -1,8 +1,9 @@
 //! Dissemination: which updates are piggybacked on a message, and how the receiver applies them.
 
 use splitbrain::NodeId;
+use splitbrain::play::show_lost;
 
-use super::{Bug, Event, Member, Message, Out, Purpose, Rumor, State, Swim};
+use super::{Bug, Event, Member, Message, Out, Purpose, Rumor, State, Swim, view};
 use crate::parts::membership::{Record, Status};
 
 impl Swim {
@@ -28,7 +29,9 @@ impl Swim {
     /// Sends a message, unless its link is the broken one.
     pub(super) fn transmit(&self, to: NodeId, message: Message, out: &mut Out) {
         let is_cut = self.cut && out.me().0 <= 1 && to.0 <= 1;
-        if !is_cut {
+        if is_cut {
+            show_lost(to, || view::message(&message));
+        } else {
             out.send(to, message);
         }
     }

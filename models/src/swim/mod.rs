@@ -242,6 +242,10 @@ impl Protocol for Swim {
         state
     }
 
+    fn assumes(&self) -> Option<String> {
+        self.cut.then(|| "the link between n0 and n1 is broken".to_string())
+    }
+
     fn describe_state(&self, state: &State, view: &mut StateView) {
         view::state(state, view);
     }

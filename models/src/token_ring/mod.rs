@@ -35,6 +35,7 @@
 mod bugs;
 mod scenarios;
 
+use splitbrain::play::StateView;
 use splitbrain::{NodeId, Nothing, Outbox, Protocol, Units, data};
 
 pub use bugs::Bug;
@@ -153,6 +154,19 @@ impl Protocol for TokenRing {
             _ => self.pass_token(&member, out),
         }
         member
+    }
+
+    fn describe_state(&self, member: &Member, view: &mut StateView) {
+        view.legend(
+            "the token's number grows with each pass, and a node keeps the last that it had",
+        );
+        match member.stance {
+            Stance::Idle => view.role("Idle"),
+            Stance::Waiting => view.role("Waiting"),
+            Stance::Holding => view.leading_role("HasToken"),
+            Stance::Inside => view.leading_role("InCriticalSection"),
+        }
+        view.field("token", member.token);
     }
 }
 

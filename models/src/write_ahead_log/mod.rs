@@ -51,8 +51,10 @@ mod bugs;
 mod invariants;
 mod scenarios;
 mod state;
+mod view;
 
 use splitbrain::engine::Written;
+use splitbrain::play::{Label, StateView};
 use splitbrain::{NodeId, Nothing, Outbox, Protocol, Units, data};
 
 pub use bugs::Bug;
@@ -169,6 +171,18 @@ impl Protocol for WriteAheadLog {
         out.emit(Event::Recovered { found, lost, torn: torn.is_some() });
         let last = store.lsn;
         Server { log, images, store, last, syncing: None, waiting: Vec::new() }
+    }
+
+    fn describe_state(&self, server: &Server, view: &mut StateView) {
+        view::state(server, view);
+    }
+
+    fn describe_input(&self, input: &Input) -> Option<Label> {
+        Some(view::input(*input))
+    }
+
+    fn describe_event(&self, event: &Event) -> Option<Label> {
+        Some(view::event(*event))
     }
 }
 

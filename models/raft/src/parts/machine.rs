@@ -5,8 +5,8 @@
 
 use std::fmt;
 
-use serde::Serialize;
 use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
 use splitbrain::explain::abbreviate;
 use splitbrain::invariants::{Linearizable, Specification};
 use splitbrain::{ClientId, InvariantResult, data, violated};
@@ -188,11 +188,21 @@ impl<S: StateMachine> Replies<S> {
 pub struct Total(pub u32);
 
 /// A command that adds to the total. Adding zero is a read.
-#[data(Copy, Saved)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Add {
     /// The amount to add.
     pub add: u32,
+}
+
+/// Formats a read as `Read`.
+impl fmt::Debug for Add {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.add {
+            0 => f.write_str("Read"),
+            add => f.debug_struct("Add").field("add", &add).finish(),
+        }
+    }
 }
 
 impl Specification for Total {
