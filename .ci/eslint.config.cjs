@@ -5,5 +5,5 @@ module.exports = [
   configs.recommended,
   { languageOptions: { globals: { ...browser, ...node } } },
   // These files are joined into one script, whose names may hide those of the browser.
-  { files: ["src/play/page/*.js"], languageOptions: { sourceType: "script" }, rules: { "no-redeclare": ["error", { builtinGlobals: false }] } },
+  { files: ["src/play/page/*.js", "packaging/playground/*.js"], languageOptions: { sourceType: "script" }, rules: { "no-redeclare": ["error", { builtinGlobals: false }] } },
 ];

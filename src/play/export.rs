@@ -9,9 +9,9 @@ use super::{Detail, LONG_RUN, Menu, PAGE, Play, PlayPosition, Recording};
 use crate::counterexample::{Counterexample, FoundBy};
 use crate::explain::Timeline;
 use crate::protocol::{Act, Links};
-use crate::scenario::Failure;
+use crate::scenario::{Failure, InvariantKind};
 use crate::shrink::Minimality;
-use crate::system::untyped::AnyStep;
+use crate::system::untyped::{AnyInvariant, AnyStep};
 use crate::system::{LastStep, LivenessViolation, SearchState};
 
 /// The data in a standalone page.
@@ -75,13 +75,18 @@ impl Play {
         self.save_steps(self.decode(path).steps, &|_| true)
     }
 
-    /// Searches for a violation of each liveness property that `is_suspect`.
+    /// Considers only the liveness properties that are suspect, and searches for their violation.
     pub(super) fn save_steps(
         &self,
         mut steps: Vec<AnyStep>,
         is_suspect: &dyn Fn(&str) -> bool,
     ) -> Option<String> {
-        let (violations, state) = self.first_violations(&steps);
+        let (mut violations, state) = self.first_violations(&steps);
+        violations.retain(|(_, found)| {
+            let kind = self.scenario.find_invariant(&found.invariant).map(AnyInvariant::kind);
+            !matches!(kind, Some(InvariantKind::Converges | InvariantKind::Recovers))
+                || is_suspect(&found.invariant)
+        });
         let last = violations.iter().map(|(taken, _)| *taken).max();
         let ends = violations.into_iter().find(|(taken, _)| Some(*taken) == last);
         let ends = match self.unrecovered_by(&steps) {

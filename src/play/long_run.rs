@@ -108,6 +108,7 @@ impl WindowStart {
             hidden: 0,
             start: Some(self),
             detail: Detail::Abridged,
+            last_asides: Vec::new(),
         }
     }
 

@@ -31,12 +31,14 @@ use self::path::DecodedPath;
 use self::position::{Detail, PlayPosition};
 use self::view::Annotations;
 use crate::explain::RenderedStep;
+use crate::explain::bug_step::{Difference, Taken, difference};
 use crate::explain::described::Wording;
 use crate::explain::folds::{Fold, find_folds};
 use crate::explain::liveness::Unrecovered;
 use crate::explain::renderer::Renderer;
 use crate::explore::{Limits, explore, reach};
 use crate::observer::Observer;
+use crate::protocol::asides::Aside;
 use crate::protocol::{Protocol, Step};
 use crate::scenario::{Failure, Scenario};
 use crate::system::causality::{CausalStep, causes, conflicting_steps};
@@ -57,6 +59,7 @@ pub use self::view::{
 #[doc(hidden, no_inline)]
 pub use crate::compat::play::*;
 pub use crate::explain::Highlights;
+pub use crate::protocol::asides::{remark, show_lost};
 pub use crate::protocol::label::Label;
 pub use crate::protocol::state_view::{LogView, StateView};
 
@@ -66,6 +69,7 @@ pub const PAGE: &str = concat!(
     include_str!("page/index.html"),
     "<style>\n",
     include_str!("page/style.css"),
+    include_str!("page/stage.css"),
     "</style>\n<script>\n",
     include_str!("page/values.js"),
     include_str!("page/cards.js"),
@@ -75,6 +79,11 @@ pub const PAGE: &str = concat!(
     include_str!("page/menu.js"),
     include_str!("page/live.js"),
     include_str!("page/live_view.js"),
+    include_str!("page/traffic.js"),
+    include_str!("page/arena.js"),
+    include_str!("page/board.js"),
+    include_str!("page/stage.js"),
+    include_str!("page/choices.js"),
     include_str!("page/main.js"),
     "</script>\n"
 );
@@ -104,6 +113,8 @@ pub struct Play {
     simulated: Option<Arc<Simulated>>,
     /// What follows the recorded steps, if they are those of a bug that is not enabled.
     departure: Option<String>,
+    /// The description of the bug that this scenario or the other one has.
+    bug_description: Option<&'static str>,
     highlights: Highlights,
     /// The codes of the recorded steps that can be replayed.
     recorded_codes: OnceLock<Vec<String>>,
@@ -130,6 +141,7 @@ impl Play {
             unrecovered: None,
             simulated: None,
             departure: None,
+            bug_description: None,
             highlights: Highlights::default(),
             recorded_codes: OnceLock::new(),
             cache: Arc::default(),
@@ -149,6 +161,11 @@ impl Play {
     #[must_use]
     pub fn beside<P: Protocol>(self, correct: &Scenario<P>) -> Play {
         Play { correct: Some(without_monitors(&correct.erased())), cache: Arc::default(), ..self }
+    }
+
+    /// Sets the description of the bug in which the two scenarios differ.
+    pub(crate) fn describing_bug(self, description: Option<&'static str>) -> Play {
+        Play { bug_description: description, ..self }
     }
 
     /// Sets the fields of states and messages to show first.
@@ -180,12 +197,16 @@ impl Play {
         let loop_start = self.unrecovered_by(&path.steps).and_then(|run| run.loop_start);
         let state_views = std::mem::take(&mut replayed.state_views);
         let steps_in_full = replayed.steps_in_full.clone();
+        let asides = std::mem::take(&mut replayed.asides);
         let view = self.view(path, &position, replayed);
+        let folds =
+            if self.scenario.profile().has_timeline() { Vec::new() } else { folds(&view, &asides) };
 
         let annotations = Annotations {
             state_views,
             steps_in_full,
-            folds: if self.scenario.profile().has_timeline() { Vec::new() } else { folds(&view) },
+            asides,
+            folds,
             cycle: loop_start.map(|start| (start - self.start_steps.len(), self.recorded.len())),
             is_saved: self.is_saved,
             runs_programs: self.scenario.profile().has_timeline(),
@@ -193,6 +214,7 @@ impl Play {
             can_run: self.can_run(),
             is_simulated: self.simulated.is_some(),
             departure: self.departure.clone(),
+            bug_description: self.bug_description,
         };
         (view, annotations)
     }
@@ -211,12 +233,13 @@ impl Play {
         let mut violations = position.violations(self);
 
         let mut effects = Vec::with_capacity(steps.len() - skipped);
-        let mut steps_in_full = Vec::new();
+        let (mut steps_in_full, mut asides) = (Vec::new(), Vec::new());
         for (taken, step) in steps.iter().enumerate().skip(skipped) {
             visit(position, &steps[..taken]);
             if let Some(effect) = position.take(self, step) {
                 effects.push(effect);
                 steps_in_full.push(position.renderer.last_in_full.take());
+                asides.push(std::mem::take(&mut position.last_asides));
                 state_views.push(position.state_view(self, step.node.index()));
             }
         }
@@ -235,7 +258,7 @@ impl Play {
             violations
                 .push((run.violation.invariant.clone(), run.violation.describe(&self.scenario)));
         }
-        Replayed { cards, state_views, steps_in_full, violations, effects }
+        Replayed { cards, state_views, steps_in_full, asides, violations, effects }
     }
 
     /// Builds the view of a replayed path, which ends at `position`.
@@ -378,30 +401,12 @@ impl Play {
             None => Renderer::new(correct, &self.start_steps, WORDING),
         };
 
-        for ((step, effect), in_full) in steps.iter().zip(effects).zip(steps_in_full) {
-            let mut expected = match renderer.take(step) {
-                Ok(()) => lines(renderer.steps.last()?),
-                Err(why) => vec![why],
-            };
-            let mut actual = lines(&effect.moment);
-            if actual == expected {
-                // The difference may be in a field that the protocol's description leaves out.
-                actual = in_full.as_ref().map_or(actual, lines);
-                expected = renderer.last_in_full.as_ref().map_or(expected, lines);
-            }
-            if actual != expected {
-                let without = |lines: &[String], others: &[String]| {
-                    lines.iter().filter(|line| !others.contains(line)).cloned().collect()
-                };
-                let (actual, expected) = (without(&actual, &expected), without(&expected, &actual));
-                return Some(BuggyStep {
-                    step: effect.moment.number,
-                    does: actual,
-                    should: expected,
-                });
-            }
-        }
-        None
+        steps.iter().zip(effects).zip(steps_in_full).find_map(|((step, effect), in_full)| {
+            let (rendered, timers) = (&effect.moment, &effect.card.timers);
+            let taken = Taken { rendered, in_full: in_full.as_ref(), timers };
+            let Difference { does, should } = difference(&mut renderer, step, taken)?;
+            Some(BuggyStep { step: effect.moment.number, does, should })
+        })
     }
 }
 
@@ -415,21 +420,15 @@ fn first_conflicts(effects: &[Effect], steps: &[CausalStep], nodes: &[String]) -
 }
 
 /// Returns the folds of a view. They hide no step that the page marks.
-fn folds(view: &View) -> Vec<Fold> {
+fn folds(view: &View, asides: &[Vec<Aside>]) -> Vec<Fold> {
     let steps = Vec::from_iter(view.steps.iter().map(|effect| effect.moment.clone()));
     let breaks = Vec::from_iter(view.remarks.iter().map(|(after, _)| *after));
     let mut kept = view.proof.clone();
     kept.extend(view.mistake.as_ref().map(|bug| bug.step));
+    kept.extend((1..).zip(asides).filter(|(_, own)| !own.is_empty()).map(|(number, _)| number));
     let violating = view.steps.iter().filter(|effect| !effect.broken.is_empty());
     kept.extend(violating.map(|effect| effect.moment.number));
     find_folds(&steps, &view.nodes, &breaks, &kept)
-}
-
-/// Describes the effects of a step, one per line. The page recognises `emits` and `sends`.
-fn lines(step: &RenderedStep) -> Vec<String> {
-    let rendered = step.events.iter().map(|event| format!("emits {event}"));
-    let sent = step.sends.iter().map(|sent| format!("sends {}", sent.message));
-    step.changes.iter().cloned().chain(rendered).chain(sent).collect()
 }
 
 /// The result of replaying the steps of a view.
@@ -438,6 +437,7 @@ struct Replayed {
     cards: Vec<Card>,
     state_views: Vec<StateView>,
     steps_in_full: Vec<Option<RenderedStep>>,
+    asides: Vec<Vec<Aside>>,
     /// The name and reason of each invariant violated before the first step.
     violations: Vec<(String, String)>,
     effects: Vec<Effect>,

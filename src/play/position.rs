@@ -4,6 +4,7 @@ use super::long_run::WindowStart;
 use super::{Card, Effect, Play, StateView, WORDING};
 use crate::explain::renderer::Renderer;
 use crate::explain::{RenderedStep, Sent};
+use crate::protocol::asides::{self, Aside};
 use crate::protocol::node::try_user_code;
 use crate::protocol::{NodeId, Protocol};
 use crate::system::untyped::AnyStep;
@@ -33,6 +34,8 @@ pub(super) struct PlayPosition<'a> {
     /// Where rendering began, unless that is the initial state.
     pub(super) start: Option<&'a WindowStart>,
     pub(super) detail: Detail,
+    /// The asides of the last step. The renderer has no monitors, and would miss theirs.
+    pub(super) last_asides: Vec<Aside>,
 }
 
 impl<'a> PlayPosition<'a> {
@@ -43,6 +46,7 @@ impl<'a> PlayPosition<'a> {
             hidden: play.start_steps.len(),
             start: None,
             detail: Detail::Everything,
+            last_asides: Vec::new(),
         }
     }
 
@@ -108,7 +112,10 @@ impl<'a> PlayPosition<'a> {
     /// Takes an enabled step.
     pub(super) fn take(&mut self, play: &Play, step: &AnyStep) -> Option<Effect> {
         self.renderer.take(step).ok()?;
-        let outcome = self.state.take(&play.scenario, step, &mut play.scenario.outbox());
+        let (outcome, asides) = asides::recording(play.scenario.nodes, || {
+            self.state.take(&play.scenario, step, &mut play.scenario.outbox())
+        });
+        self.last_asides = asides;
         let card = self.card(play, step.node.index());
         let goals = play.scenario.goals.iter().enumerate();
         let reached = goals.filter(|(at, goal)| {

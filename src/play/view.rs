@@ -4,6 +4,7 @@ use serde::Serialize;
 
 use crate::explain::folds::Fold;
 use crate::explain::{Highlights, RenderedStep, Sent};
+use crate::protocol::asides::Aside;
 use crate::protocol::{Shared, StateView};
 use crate::system::untyped::{AnyNode, AnyScenario};
 use crate::util::shape::{Shape, simplified_debug};
@@ -60,6 +61,8 @@ pub(super) struct Annotations {
     pub state_views: Vec<StateView>,
     /// Each step as `Debug` output, if the protocol describes it differently.
     pub steps_in_full: Vec<Option<RenderedStep>>,
+    /// The asides of each step.
+    pub asides: Vec<Vec<Aside>>,
     /// The numbers of steps before and after the loop, if the path completes one.
     pub cycle: Option<(usize, usize)>,
     /// The steps that share a row.
@@ -76,6 +79,8 @@ pub(super) struct Annotations {
     pub is_simulated: bool,
     /// What follows the recorded steps, if they are those of a bug that is not enabled.
     pub departure: Option<String>,
+    /// The model's description of the bug.
+    pub bug_description: Option<&'static str>,
 }
 
 /// A path found by [`Play::find`](super::Play::find).

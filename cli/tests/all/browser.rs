@@ -2,7 +2,9 @@
 
 mod layout;
 mod live;
+mod playground;
 mod programs;
+mod stage;
 
 use std::io::{BufRead, BufReader, Write};
 use std::path::{Path, PathBuf};
@@ -142,11 +144,19 @@ impl Browser {
         }
     }
 
+    /// Opens a page, and shows its diagram.
     fn open(&mut self, address: &str) {
+        self.open_stage(address);
+        self.eval("wantsStage = false; live ? seek(at) : paint()");
+        self.wait_until("scene");
+    }
+
+    /// Opens a page, which shows the stage unless it has a saved trace.
+    fn open_stage(&mut self, address: &str) {
         // Another fragment alone would load nothing.
         self.call("Page.navigate", json!({ "url": "about:blank" }));
         self.call("Page.navigate", json!({ "url": address }));
-        self.wait_until("scene");
+        self.wait_until("isPainted");
     }
 
     fn resize(&mut self, width: u32, height: u32) {

@@ -325,3 +325,14 @@ fn an_abridged_step_shows_the_changes_of_a_long_log() {
     }
     assert!(long_logs > 0);
 }
+
+#[test]
+fn a_saved_run_has_no_violation_that_the_page_has_not_shown() {
+    // Within this scenario's budget, a crashed server would stay down.
+    let mut run = live("chain", "joins");
+    run.act(4, &Action::Crash(2)).expect("a crash");
+    run.act(5, &Action::Restart(2)).expect("a restart");
+    let file = parse_json(&run.save(60).expect("a file"));
+    assert_eq!(file["invariant"], "");
+    assert!(file["steps"].as_array().expect("steps").len() > 50);
+}

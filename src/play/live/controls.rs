@@ -164,17 +164,17 @@ impl Controls<'_> {
     fn crash(&self, me: NodeId) -> Result<Effect, String> {
         let (scenario, kinds) = (self.scenario, self.scenario.simulated_faults());
         if scenario.faults.crashes == 0 && !(kinds.crashes || kinds.waves || kinds.power) {
-            return Err(assumes("no node crashes", "Faults::crashes"));
+            return Err(assumes("no node crashes"));
         }
         if !scenario.can_crash(me) {
             let claim = format!("{} does not crash", scenario.node_name(me));
-            return Err(assumes(&claim, "Scenario::may_crash"));
+            return Err(assumes(&claim));
         }
         if let Some(max) = scenario.permanent_crashes()
             && self.down().count() >= usize::from(max)
         {
             let claim = format!("at most {} can be lost", pluralize(max, "node"));
-            return Err(assumes(&claim, "Faults::crashes"));
+            return Err(assumes(&claim));
         }
         self.impose(self.conditions.with(Fault::Crash(me)))?;
         Ok(Effect::Step(Step::new(me, Act::Crash)))
@@ -182,14 +182,14 @@ impl Controls<'_> {
 
     fn restart(&self, me: NodeId) -> Result<Effect, String> {
         if self.scenario.faults.restarts == 0 {
-            return Err(assumes("a crashed node stays down", "Faults::restarts"));
+            return Err(assumes("a crashed node stays down"));
         }
         Ok(Effect::Step(Step::new(me, Act::Restart)))
     }
 
     fn pause(&self, me: NodeId) -> Result<Effect, String> {
         if !self.scenario.simulated_faults().pauses {
-            return Err(assumes("no node pauses", "SimulationConfig::fault_kinds"));
+            return Err(assumes("no node pauses"));
         }
         if !self.is_up(me) {
             return Err(format!("{} is down", self.scenario.node_name(me)));
@@ -214,7 +214,7 @@ impl Controls<'_> {
         }
         let min = self.scenario.storm.keeps.of(self.scenario.nodes as u8);
         let claim = format!("{} can always run and communicate", pluralize(min, "node"));
-        Err(assumes(&claim, "SimulationConfig::keeps"))
+        Err(assumes(&claim))
     }
 
     /// Returns the requests that a node accepts, and those for it that only the scenario or a pause
@@ -262,7 +262,9 @@ impl Controls<'_> {
         } else if request.is_open && !scenario.retries() {
             Err(format!("the client waits for the answer to {text}, and never retries"))
         } else if !scenario.guard_allows(world, me, &request.input) {
-            Err(assumes(&format!("{text} does not occur in this state"), "its input guard"))
+            let reason = scenario.protocol.assumes().map(|claim| format!(": it assumes {claim}"));
+            let reason = scenario.with_node_names(&reason.unwrap_or_default());
+            Err(format!("this scenario rules out {text} in this state{reason}"))
         } else if !self.accepts(me, request) {
             Err(format!("{name} does not accept {text} in its current state"))
         } else {
@@ -287,6 +289,6 @@ impl Controls<'_> {
     }
 }
 
-fn assumes(claim: &str, setting: &str) -> String {
-    format!("the scenario assumes that {claim} ({setting})")
+fn assumes(claim: &str) -> String {
+    format!("this scenario assumes that {claim}")
 }

@@ -1,6 +1,7 @@
 //! The state after some steps of a running cluster.
 
 use super::clients::Clients;
+use super::timers::RunningTimers;
 use crate::play::Play;
 use crate::play::long_run::WindowStart;
 use crate::system::SearchState;
@@ -13,18 +14,22 @@ pub(super) struct Cursor {
     pub(super) start: WindowStart,
     pub(super) messages: SentMessages,
     pub(super) clients: Clients,
+    pub(super) timers: RunningTimers,
 }
 
 impl Cursor {
     pub(super) fn initial(play: &Play) -> Cursor {
         let scenario = &play.unmonitored;
         let mut messages = SentMessages::default();
+        let mut timers = RunningTimers::default();
         let choices = initial_choices(&play.start_steps);
         // `Play::live` reports a panic.
         let _ = AnyWorld::initial(scenario, choices, &mut scenario.outbox(), |me, _, out| {
             messages.add_sends(me, 0, out);
+            timers.record(me, 0, out);
         });
-        Cursor { start: WindowStart::initial(play), messages, clients: Clients::new(scenario) }
+        let clients = Clients::new(scenario);
+        Cursor { start: WindowStart::initial(play), messages, clients, timers }
     }
 
     pub(super) fn position(&self) -> usize {
@@ -51,6 +56,7 @@ impl Cursor {
         let origin = self.messages.take(step);
         let out = self.start.take(play, step);
         self.messages.add_sends(step.node, self.position(), &out);
+        self.timers.record(step.node, self.position(), &out);
         self.clients.observe_answers(&play.scenario, &out.events);
         origin
     }

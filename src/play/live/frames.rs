@@ -7,14 +7,17 @@ use serde_json::{Value, json};
 
 use super::conditions::{Change, describe};
 use super::cursor::Cursor;
+use super::timers::RunningTimer;
 use super::{Action, LiveRun};
 use crate::explain::RenderedStep;
 use crate::explain::described::Wording;
 use crate::play::export::embed;
-use crate::play::{BuggyStep, Card, Effect, RunWindow, StateView, WORDING};
-use crate::protocol::{Act, Links};
+use crate::play::{BuggyStep, Card, Effect, RunWindow, StateView, WORDING, path};
+use crate::protocol::asides::Aside;
+use crate::protocol::{Act, Links, NodeId, Protocol, Step};
 use crate::simulate::run::resumed::partitions_lose;
 use crate::simulate::run::watched::RunEnd;
+use crate::system::replay::try_step;
 use crate::system::untyped::AnyStep;
 
 /// The menu offers copies of the messages that this many last steps have delivered.
@@ -25,6 +28,8 @@ const RECENT_STEPS: usize = 40;
 struct Frames {
     /// The buttons before the first step.
     buttons: Vec<Button>,
+    /// The timers of each node before it.
+    timers: Vec<Vec<RunningTimer>>,
     steps: Vec<Frame>,
     /// The changes of conditions before, between and after the steps.
     changes: Vec<Value>,
@@ -36,6 +41,8 @@ struct Frames {
     partitions_lose: bool,
     /// The bounds on timers that the run keeps.
     notes: Vec<String>,
+    /// What the scenario assumes. That may explain why a fault has no effect.
+    assumptions: Vec<String>,
 }
 
 #[derive(Serialize)]
@@ -44,9 +51,13 @@ struct Frame {
     step: RenderedStep,
     time: u64,
     in_full: Option<RenderedStep>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    asides: Vec<Aside>,
     broken: Vec<(String, String)>,
     reached: Vec<String>,
     is_outside_constraint: bool,
+    /// The timers of the step's node after it.
+    timers: Vec<RunningTimer>,
     /// The node and the buttons after the step, unless they are unchanged.
     shown: Option<(Card, StateView)>,
     buttons: Option<Vec<Button>>,
@@ -133,7 +144,8 @@ impl LiveRun {
         let taken = &self.shown.start.steps;
         let recent = &taken[taken.len().saturating_sub(RECENT_STEPS)..];
         let in_flight = BTreeSet::from_iter(self.shown.messages.in_flight());
-        self.play.enabled(&self.shown.start.unmonitored, taken, &|_, step| match &step.act {
+        let state = &self.shown.start.unmonitored;
+        let mut steps = self.play.enabled(state, taken, &|_, step| match &step.act {
             Act::Deliver { from, message } if self.play.scenario.links == Links::Set => {
                 in_flight.contains(&(*from, step.node, message))
                     || recent.iter().any(|it| (it.node, &it.act) == (step.node, &step.act))
@@ -141,7 +153,20 @@ impl LiveRun {
             Act::Timeout(timer) => !self.play.scenario.lacks_clock_for(step.node, timer),
             Act::Input { .. } => self.shown.clients.follow_scripts,
             _ => true,
-        })
+        });
+
+        // A search needs no step for a loss on set links, or may have no budget for it.
+        let scenario = &self.play.unmonitored;
+        for (index, (from, to, message)) in in_flight.into_iter().enumerate() {
+            let loss = Step::new(to, Act::Drop { from, message: message.clone() });
+            if partitions_lose(scenario)
+                && steps.iter().all(|(_, other)| *other != loss)
+                && try_step(scenario, &mut state.clone(), &loss, &mut scenario.outbox()).is_ok()
+            {
+                steps.push((path::code(&format!("x{index}"), &loss), loss));
+            }
+        }
+        steps
     }
 
     fn render(&mut self, from: usize, to: usize) -> Result<Frames, String> {
@@ -159,9 +184,11 @@ impl LiveRun {
             return Err("the run does not replay: is a handler not deterministic?".to_string());
         }
 
+        let mut asides = replayed.asides.into_iter();
         let mut views = replayed.state_views.into_iter();
         let mut nodes = Vec::from_iter(replayed.cards.into_iter().zip(views.by_ref()));
         let buttons = self.buttons();
+        let timers = play.scenario.node_ids().map(|me| self.timers(me)).collect();
         let mut last_buttons = buttons.clone();
         let (mut frames, mut mistake) = (Vec::new(), None);
         for (index, ((effect, view), in_full)) in
@@ -178,9 +205,11 @@ impl LiveRun {
             frames.push(Frame {
                 time: self.run.times[index].as_micros(),
                 in_full,
+                asides: asides.next().unwrap_or_default(),
                 broken,
                 reached,
                 is_outside_constraint: !play.scenario.includes(&self.loaded.state().world),
+                timers: self.timers(steps[index].node),
                 shown: if_changed(&mut nodes[step.node], (card, view)),
                 buttons: if_changed(&mut last_buttons, self.buttons()),
                 step,
@@ -190,6 +219,7 @@ impl LiveRun {
         let changes = self.changes.iter().filter(|change| (from..=to).contains(&change.after));
         Ok(Frames {
             buttons,
+            timers,
             steps: frames,
             changes: changes.map(|change| self.render_change(change)).collect(),
             mistake,
@@ -197,6 +227,7 @@ impl LiveRun {
             unit: self.unit.as_micros(),
             partitions_lose: partitions_lose(&play.scenario),
             notes: self.notes(),
+            assumptions: self.assumptions(),
         })
     }
 
@@ -224,6 +255,16 @@ impl LiveRun {
             }
         }
         notes
+    }
+
+    fn assumptions(&self) -> Vec<String> {
+        let scenario = &self.play.scenario;
+        let timing = scenario.patience.iter().map(|assumption| assumption.sentence.to_string());
+        scenario.protocol.assumes().into_iter().chain(timing).collect()
+    }
+
+    fn timers(&self, me: NodeId) -> Vec<RunningTimer> {
+        self.loaded.timers.of(&self.play.scenario, self.loaded.state(), me)
     }
 
     fn buttons(&self) -> Vec<Button> {

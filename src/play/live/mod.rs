@@ -4,8 +4,8 @@
 //! continues from there. So a run depends only on its beginning and its actions.
 //!
 //! `cursor` replays steps, and `clients` finds the next requests. `controls` lists the actions, and
-//! `conditions` has the faults that are not steps. `frames` renders steps for the page, and `simulated`
-//! opens a run of a simulation.
+//! `conditions` has the faults that are not steps. `frames` renders steps for the page, with the
+//! `timers` that are set, and `simulated` opens a run of a simulation.
 
 mod clients;
 mod conditions;
@@ -13,6 +13,7 @@ mod controls;
 mod cursor;
 mod frames;
 mod simulated;
+mod timers;
 
 use std::sync::OnceLock;
 

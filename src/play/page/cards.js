@@ -25,13 +25,16 @@ function split([key, value]) {
   return fields.every(([part]) => part) ? fields.flatMap(([part, item]) => split([path ? `${path}.${part}` : part, item])) : [[key, value]];
 }
 
-const isCommitted = (log, index) => log.commit !== null && index <= log.commit;
+const isCommitted = (log, index) => !!log.is_final || log.commit !== null && index <= log.commit;
 function cell(log, { index, term, content }) {
   const epoch = epochOf(term), state = isCommitted(log, index) ? 'committed' : '';
-  return `<span class="cell ${state}" style="${colour(epoch)}" title="${esc(`${state} entry ${index}: ${plain(content)}`.trim())}">${esc(epoch?.text ?? '•')}</span>`;
+  const text = log.shows_values ? `${epoch?.text ?? ''} ${plain(content)}`.trim() : epoch?.text ?? '•';
+  return `<span class="cell ${state}" style="${colour(epoch)}" title="${esc(`${state} entry ${index}: ${plain(content)}`.trim())}">${esc(text)}</span>`;
 }
 // Draws a log with a slot for each index from `first`. Committed entries are filled.
-function logRow(log, first) {
+function logRow(whole, first) {
+  // Cells with values are wide.
+  const cut = whole.shows_values ? Math.max(0, whole.entries.length - 3) : 0, log = { ...whole, entries: whole.entries.slice(cut), omitted: whole.omitted + cut };
   const slot = (index, content) => `<span class="slot"><i>${index}</i>${content}</span>`;
   const absent = text => `<span class="cell absent">${text}</span>`, slots = [];
   if (log.snapshot) {
@@ -47,7 +50,7 @@ function logRow(log, first) {
     slots.push(slot(entry.index, cell(log, entry)));
     next = entry.index + 1;
   }
-  while (next < first + 4) slots.push(slot(next++, absent('&nbsp;')));
+  while (next < first + 4 && !log.shows_values) slots.push(slot(next++, absent('&nbsp;')));
   return `<div class="log"><i>${esc(log.name)}</i>${slots.join('')}</div>`;
 }
 
@@ -86,7 +89,7 @@ function cards() {
     const was = Object.fromEntries([...customFields(before) ?? before.fields, ...clock(before)]);
     const marked = (isNew, html) => `<span${isNew ? ' class="new"' : ''}>${html}</span>`;
     const fields = [...own, ...clock(node)].map(([key, value]) =>
-      marked(was[key] !== value, `<i>${esc(key)}:</i> ${esc(short(value, 90).replace(/(?<=^.{90}).+/s, '…'))}`));
+      marked(was[key] !== value, `<i>${esc(key)}:</i> ${esc(node.custom.is_description ? latest(value, 90) : short(value, 90).replace(/(?<=^.{90}).+/s, '…'))}`));
     const kind = node.role || (hasKinds && !node.custom.is_description ? node.name : '');
     return card(i, node, marked(before.is !== node.is, node.leads ? `<b>★ ${esc(kind)}</b>` : esc(kind)),
       `<div class="body">${node.custom.logs.map(log => logRow(log, first)).join('')}<div class="fields">${fields.join('')}</div></div>`);
@@ -104,6 +107,9 @@ function wholeNode(i) {
   return `<h2>${esc(view.nodes[i] || 'State')} in full</h2>${rows.map(([key, value]) => block(`${key}: ${plain(value)}`, 30)).join('')}`;
 }
 
+// Returns the distinct explanations that the views of the nodes give.
+const legend = () => [...new Set(frames[now].flatMap(node => node.custom.legend ?? []))].map(plain);
+
 // Lists the invariants, violated ones first. Reasons are in the diagram, except for those of a preview.
 function invariants(broken, isPreview) {
   const violated = broken.map(([name, why]) => `<li class="broken" title="${esc(name)}"><span>✕</span><span>${
@@ -113,7 +119,7 @@ function invariants(broken, isPreview) {
   return `<h2>Must hold</h2><ul>${violated.join('')}${others.join('')}</ul>`;
 }
 function goals(reached) {
-  const items = view.goals.map(([name, sentence]) => reached.has(name) ? property('★', name, sentence) : property('', name, sentence, 'show me'));
+  const items = view.goals.map(([name, sentence]) => reached.has(name) ? property('✓', name, sentence) : property('', name, sentence, 'show me'));
   return items.length ? `<h2>Can be reached</h2><ul>${items.join('')}</ul>` : '';
 }
 const property = (mark, name, sentence, action) => `<li title="${esc(name)}"><span>${mark}</span><span>${esc(sentence || name)}</span>

@@ -1,8 +1,9 @@
 
 // A cluster that runs by itself: loads its steps, plays them in time, and sends the reader's actions.
 
-/* global $, at:writable, run:writable, view, recording, search, load, note, leave, face, isMenuOpen, classify, lastChange, paintLive */
-/* exported liveQuery, liveMoves, openLive, closeLive, act */
+/* global $, at:writable, run:writable, view, recording, search, load, note, leave, face, isMenuOpen, classify, lastChange, paintLive,
+   now:writable, isStage, popup, stageWait, animateArena, LOOKAHEAD */
+/* exported liveQuery, liveMoves, openLive, closeLive, goLive, act, now */
 
 // Set while such a run is shown:
 //   way, actions  the steps with which it began, and each action with its position. They determine the run.
@@ -69,11 +70,11 @@ async function openLive(first, { way = '', actions = [], at: position = 0 }) {
 }
 
 // Replaces everything after position `from`.
-function append(from, { steps, changes, buttons, mistake, ...rest }) {
+function append(from, { steps, changes, buttons, timers, mistake, ...rest }) {
   if (from < live.steps.length) live.seen = new Map(live.steps.slice(0, from).map(it => [it.pattern, it.number]));
   live.steps.length = from;
   live.states.length = live.frames.length = from + 1;
-  live.states[from].buttons = buttons;
+  Object.assign(live.states[from], { buttons, timers });
   live.changes = [...live.changes.filter(it => it.after < from), ...changes];
   Object.assign(live, rest, { mistake: live.mistake?.step <= from ? live.mistake : mistake });
   for (const step of steps) {
@@ -84,7 +85,7 @@ function append(from, { steps, changes, buttons, mistake, ...rest }) {
     live.frames.push(shown ? nodes.with(node, face(...shown)) : nodes);
     live.states.push({
       cards: shown ? before.cards.with(node, shown[0]) : before.cards, buttons: step.buttons ?? before.buttons,
-      reached: [...new Set([...before.reached, ...step.reached])],
+      timers: before.timers.with(node, step.timers), reached: [...new Set([...before.reached, ...step.reached])],
     });
     classify(step);
   }
@@ -115,7 +116,8 @@ async function loadUntil(position) {
 // Draws the current position. A cluster that stands still also gets its menu and its address.
 async function show() {
   const mine = command;
-  const menu = !recording && isMenuOpen() ? await inTurn(() => mine === command && load('menu', query(at))) : {};
+  if (isStage() && !await loadUntil(at + LOOKAHEAD)) return;
+  const menu = !recording && (isMenuOpen() || popup) ? await inTurn(() => mine === command && load('menu', query(at))) : {};
   if (mine !== command) return;
   if (typeof menu === 'string') note(menu);
   const { way, actions } = live;
@@ -158,48 +160,57 @@ async function act(action) {
   if (live.steps[at - 1]?.isViolation) isRunning = false;
   else if (hasWaited && action.request && nextRequest(at)) [live.waitsIn, isRunning] = [command, false];
   await show();
-  if (isRunning) sleep(ACTION_MS).then(() => play(mine));
+  if (isRunning) sleep(isStage() && !action.request ? ACTION_MS / 4 : ACTION_MS).then(() => play(mine));
 }
 
 // Returns the milliseconds before the next step, at normal speed.
 function waitForNext() {
+  if (isStage()) {
+    now = at;
+    return stageWait(MAX_WAIT_MS);
+  }
   const step = live.steps[at], gap = step.time - (live.steps[at - 1]?.time ?? 0);
   return Math.max(Math.min(gap / live.unit * UNIT_MS, MAX_WAIT_MS), step.routineSince ? 1 : STEP_MS);
 }
 async function play(mine) {
-  for (let credit = 0, last = performance.now(); mine === command; await sleep(40)) {
+  for (let credit = 0, last = performance.now(); mine === command; await sleep(isStage() ? 16 : 40)) {
     if (!await loadUntil(at + 1)) return;
+    // The stage must know when a message arrives before it has.
+    if (isStage()) live.prefetch ??= loadUntil(at + LOOKAHEAD).then(() => live && delete live.prefetch);
     const time = performance.now(), before = at;
     credit += isPressed ? 0 : Math.min(time - last, 500) * $('speed').value;
     last = time;
     while (isRunning && at < live.steps.length && credit >= waitForNext()) {
       credit -= waitForNext();
-      const { isViolation } = live.steps[at++];
+      const { isViolation } = Object.assign(live.steps[at++], { playedAt: time });
       if (!isViolation && nextRequest(at)) live.waitsIn = command;
       isRunning = !isViolation && !isWaiting();
     }
     if (at === live.steps.length) credit = 0;
+    live.fraction = isRunning && at < live.steps.length ? credit / waitForNext() : 0;
 
     // An idle cluster runs on after the next action.
     const hasEnded = at === live.steps.length && live.end;
     if (hasEnded && !live.end.is_idle) isRunning = false;
     if (hasEnded || !isRunning) return show();
     if (at > before) paintLive();
+    else if (isStage()) animateArena();
   }
+}
+// Makes the current step the beginning of a run. Returns whether that was possible.
+async function goLive() {
+  if (recording || !view.can_run || document.body.ariaBusy === 'true') return false;
+  const mine = interrupt(), start = { way: run.slice(0, at).join('.'), at }, first = await load('window', { way: '' });
+  if (mine !== command) return false;
+  if (typeof first === 'string') note(first);
+  else leave();
+  if (typeof first !== 'string' && await openLive(first, start)) return true;
+  document.body.ariaBusy = false;
+  return false;
 }
 async function toggleRunning() {
   if (isRunning) return seek(at);
-  if (!live) {
-    if (recording || !view.can_run || document.body.ariaBusy === 'true') return;
-    const mine = interrupt(), start = { way: run.slice(0, at).join('.'), at }, first = await load('window', { way: '' });
-    if (mine !== command) return;
-    if (typeof first === 'string') note(first);
-    else leave();
-    if (typeof first === 'string' || !await openLive(first, start)) {
-      document.body.ariaBusy = false;
-      return;
-    }
-  }
+  if (!live && !await goLive()) return;
   const mine = interrupt();
   isRunning = true;
   await show();

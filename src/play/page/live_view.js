@@ -2,7 +2,7 @@
 // Draws a cluster that runs by itself: its buttons, its faults, and a diagram in which routine steps share a row.
 
 /* global $, esc, patch, at, now:writable, view:writable, frames:writable, live, isRunning, isPlanned, isWhy, recording, expanded,
-   isWaiting, nextRequest, paint, draw, icon, brief, fieldChanges, stepRow, bandsAfter, violationBand */
+   isWaiting, nextRequest, plain, isStage, hasStepsToPlay, autoplay, paint, draw, icon, brief, fieldChanges, stepRow, bandsAfter, violationBand */
 /* exported classify, paintLive, paintPlayer, liveDiagram, actionButtons, nodeConditions, now */
 
 // The rows that are drawn at once, and the steps that an expanded fold shows.
@@ -23,7 +23,7 @@ function classify(step) {
   const isInert = !fields.length && !step.events.length;
   step.pattern = [step.node, step.from, step.kind, step.sends.length, step.events, `${step.subject} ${fields}`.replace(/\b\d+/g, '')].join();
   const summary = node => JSON.stringify([node.epoch, node.custom.logs]);
-  const isNews = step.calmSince === k || live.mistake?.step === k || before !== after && summary(before) !== summary(after);
+  const isNews = step.calmSince === k || step.asides?.some(it => it.remark) || live.mistake?.step === k || before !== after && summary(before) !== summary(after);
   // A step without an effect is news only after a fault.
   const isRepeated = step.kind === 'tick' ? isInert : live.seen.get(step.pattern) > (isInert ? changedAt : step.calmSince);
   if (isRepeated && !isNews) step.routineSince = changedAt < k - 1 && previous.routineSince || k;
@@ -34,6 +34,7 @@ function classify(step) {
 function paintLive(menu) {
   const { first, steps, states, mistake } = live;
   [now, frames] = [at, live.frames];
+  if (!isRunning) live.fraction = 0;
   live.furthest = Math.min(steps.length, Math.max(at, live.furthest ?? 0));
   view = {
     ...first, steps: steps.slice(0, at), reached: states[at].reached, nodes_in_full: states[at].cards, mistake,
@@ -53,21 +54,28 @@ function nodeConditions(i, position = at) {
   return { isCutOff: !!conditions?.cut_off[i], isPaused: !!conditions?.paused[i] };
 }
 function paintPlayer() {
-  $('run').hidden = !live && (!!recording || !view.can_run);
-  patch($('run'), `${isRunning ? 'Pause run' : 'Run'} <kbd>r</kbd>`);
+  $('run').hidden = !live && !hasStepsToPlay() && (!!recording || !view.can_run);
+  patch($('run'), `${isRunning || autoplay ? 'Pause run' : hasStepsToPlay() ? 'Play' : 'Run'} <kbd>r</kbd>`);
   $('speed').hidden = $('jump').hidden = $('status').hidden = !live;
   patch($('actions'), actionButtons(null));
   if (!live) return;
 
   const conditions = lastChange(at), step = live.steps[at - 1];
+  const time = `${seconds(Math.max(step?.time ?? 0, conditions?.time ?? 0))}, step ${at}`;
+  // The stage has these below its sentence.
+  patch($('status'), [time, ...isStage() ? [] : conditionNotes()].join(' · '));
+  $('on').disabled = $('jump').disabled = at === live.steps.length && !!live.end;
+}
+// Describes the faults in effect, as HTML.
+function conditionNotes() {
+  const conditions = lastChange(at), step = live.steps[at - 1];
   const parts = [
-    `${seconds(Math.max(step?.time ?? 0, conditions?.time ?? 0))}, step ${at}`, ...conditions?.faults.map(it => `<b>${esc(it)}</b>`) ?? [],
+    ...conditions?.faults.map(it => `<b>${esc(it)}</b>`) ?? [],
     conditions?.cut_off.includes(true) && !isPlanned() && `messages between the sides ${live.partitions_lose ? 'are lost' : 'wait until it heals'}`,
     conditions?.paused.some((isPaused, i) => isPaused && live.frames[at][i].clock != null) && 'a paused node’s clock keeps running',
     ...live.notes, step?.is_outside_constraint && 'outside the state constraint, where no check looks',
   ];
-  patch($('status'), parts.filter(Boolean).join(' · '));
-  $('on').disabled = $('jump').disabled = at === live.steps.length && !!live.end;
+  return parts.filter(Boolean);
 }
 
 // The steps that led to the current one, through messages and the order of steps at each node.
@@ -93,15 +101,24 @@ function routineRow(first, last) {
 const withConditions = k => frames[k].map((node, i) => ({ ...node, ...nodeConditions(i, k) }));
 const changeBands = k => live.changes.filter(it => it.after === k).map(({ time, text }) =>
   ({ band: 'mark', html: `${icon('fault')} ${seconds(time)}: <b>${esc(text)}</b>`, states: withConditions(k) }));
+// The scenario's assumptions may explain why a split or a pause has no effect.
+function assumptionBands() {
+  const change = lastChange(at), hasFault = change?.cut_off.includes(true) || change?.paused.includes(true);
+  return hasFault && live.assumptions.length ? [{ band: 'remark', html: esc(`This scenario assumes: ${plain(live.assumptions.join('; '))}.`).replace(/`(.*?)`/g, '<b>$1</b>') }] : [];
+}
+function possibleRequests() {
+  const requests = live.states[at].buttons.filter(it => it.action.request && !it.refusal).map(it => `${it.label} at ${view.nodes[it.node]}`);
+  return requests.length ? ` You can send ${requests.slice(0, 4).join(', or ')}.` : '';
+}
 function endBands() {
   const { end } = live;
   if (end && at === live.steps.length) {
     const isNew = end.violation && !(live.steps.at(-1) ?? view).broken.some(([name]) => name === end.violation[0]);
-    return [...isNew ? [violationBand(...end.violation)] : [], { band: 'remark', html: esc(end.text) }];
+    return [...isNew ? [violationBand(...end.violation)] : [], { band: 'remark', html: esc(end.text + (end.is_idle ? possibleRequests() : '')) }, ...assumptionBands()];
   }
   if (isWaiting()) return [{ band: 'mark', html: `The run waits: <b>${esc(nextRequest(at))}</b> is possible now. Send it, inject a fault, or press Run. To make a request arrive late, send it and then pause its node.` }];
   if (isPlanned()) return at ? [] : [{ band: 'hint', html: 'Each line is a node, and time runs down.<br>Press <b>Run</b> or <b>Next event</b>.' }];
-  return live.actions.length ? [] : [{ band: 'remark', html: 'Use the buttons on a node’s card to disturb it, or to send it a request.' }];
+  return live.actions.length ? assumptionBands() : [{ band: 'remark', html: 'Use the buttons on a node’s card to disturb it, or to send it a request.' }];
 }
 // Returns the last rows. They are built from the end, so that their cost does not grow with the run.
 function liveRows(faded) {

@@ -7,11 +7,14 @@
 let run = [], at = 0, view, frames, options, asked = 0, search, isWhy = false;
 // The view of a long run skips its first steps, and numbers the others from 1. `now` is the last of those.
 let now = 0;
+// Whether the page shows a run, and so can take input.
+let isPainted = false;
 // A saved page embeds its run and needs no server. Its address holds only the number of steps taken.
 const recording = JSON.parse($('recording')?.textContent ?? 'null');
 
-const ask = (verb, more, signal) => fetch('/' + verb, { method: 'POST', signal,
-  body: JSON.stringify({ way: run.slice(0, at).join('.'), file: history.state?.file, ...more }) });
+// In the playground, a worker answers in place of a server.
+const ask = (verb, more, signal) => (window.engine ?? fetch)('/' + verb, { method: 'POST', signal, body: JSON.stringify({
+  way: run.slice(0, at).join('.'), file: history.state?.file, address: Object.fromEntries(new URLSearchParams(location.search)), ...more }) });
 
 // Returns the server's answer, or an error message.
 async function load(verb, more) {
@@ -39,7 +42,7 @@ function recorded() {
   return {
     ...recording, ...menu, only_recorded, skipped, way: way.slice(0, at), greetings: greetings.map(sends => skipped ? [] : sofar(sends)),
     cards: recording.cards.map((card, i) => before.findLast(it => it.node === i)?.card ?? card),
-    state_views: [...firstViews, ...stepViews.slice(skipped, at)], steps_in_full: recording.steps_in_full.slice(skipped, at),
+    asides: recording.asides.slice(skipped, at), state_views: [...firstViews, ...stepViews.slice(skipped, at)], steps_in_full: recording.steps_in_full.slice(skipped, at),
     broken: (before.at(-1) ?? recording).broken, reached: before.flatMap(it => it.reached), nodes_in_full: [],
     steps: steps.slice(skipped, at).map(moved), causes: recording.causes.slice(skipped, at).map(shown),
     remarks: recording.remarks.map(([k, remark]) => [k - skipped, remark]),
@@ -52,6 +55,7 @@ function recorded() {
 async function go(steps, here) {
   if (live) return seek(here);
   [run, at] = [steps, here];
+  stopAutoplay();
   search?.abort();
   note('');
   document.body.ariaBusy = true;
@@ -84,7 +88,8 @@ function take(code) {
 }
 function paint() {
   document.title = `${view.model} – splitbrain play`;
-  $('title').innerHTML = `<b>${esc(view.model)}</b>${view.scenario === view.model ? '' : ` ${esc(view.scenario)}`}${view.bug ? `, with the bug <b>${esc(view.bug)}</b>` : ''}`;
+  $('title').innerHTML = `<b>${esc(view.model)}</b><span>${view.scenario === view.model ? '' : ` ${esc(view.scenario)}`}${view.bug ? `, with the bug <b>${esc(view.bug)}</b>` : ''}</span>`;
+  if (window.engine) $('title').insertAdjacentHTML('afterbegin', '<a href="?">splitbrain</a> ');
   $('back').disabled = !at;
   $('on').disabled = at === run.length;
   $('why').setAttribute('aria-pressed', isWhy);
@@ -94,10 +99,16 @@ function paint() {
   $('link').hidden = !!history.state?.file;
   $('levels').hidden = !hasTimeline();
   for (const button of $('levels').children) button.ariaPressed = button.dataset.level === level;
-  $('why').hidden = $('next').hidden = isTimeline();
+  $('why').hidden = $('next').hidden = isTimeline() || isStage();
   $('next').hidden ||= !!recording?.live;
   document.body.classList.toggle('live', !!live);
+  document.body.classList.toggle('staged', isStage());
+  $('switch').hidden = !hasStage();
+  $('properties').hidden = !isStage();
+  patch($('switch'), `${isStage() ? 'Diagram' : 'Stage'} <kbd>s</kbd>`);
   paintPlayer();
+  isPainted = true;
+  if (isStage()) return paintStage();
   if (isTimeline()) return paintTimeline();
   cards();
   menu();
@@ -189,9 +200,9 @@ const moves = {
   // A timeline skips the steps that have no row.
   back: () => at && go(run, isTimeline() ? timelineRows().findLast(row => row.step < at)?.step ?? 0 : at - 1),
   on: () => at < run.length && go(run, isTimeline() ? timelineRows().find(row => row.step > at)?.step ?? run.length : at + 1),
-  toggle: () => { wantsMenu = !isMenuOpen(); return live ? seek(at) : paint(); },
-  run: liveMoves.run, shrink,
-  expand: () => scene.rows.filter(row => row.at === at && row.details).forEach(row => expand(row.id)),
+  toggle: () => { [wantsMenu, wantsStage] = [!isMenuOpen(), false]; return live ? seek(at) : paint(); },
+  run: runOrPlay, shrink, switch: toggleStage, properties: () => offer({}),
+  expand: () => !isStage() && scene.rows.filter(row => row.at === at && row.details).forEach(row => expand(row.id)),
   level: () => hasTimeline() && showLevel(LEVELS[(LEVELS.indexOf(level) + 1) % LEVELS.length]),
   start: () => go(run, 0), end: () => go(run, run.length),
   why: () => { isWhy = !isWhy; return live ? seek(at) : paint(); }, cancel: () => search?.abort(),
@@ -205,7 +216,14 @@ document.addEventListener('click', event => {
   const it = event.target.closest('button');
   clicked = place(event);
   if (!it && event.target.closest('#note')) note('');
-  if (!it || !scene) return;
+  if (!isPainted) return;
+  if (it?.dataset.actor || it?.dataset.flight) return offer(it.dataset);
+  if (popup && !it?.ariaDisabled && (it || !event.target.closest('#popup'))) {
+    const isAction = !!(it?.dataset.action || it?.dataset.code);
+    if (dismiss({ mayResume: !it }) && isAction) isRunning = true;
+    if (it?.id === 'properties') return;
+  }
+  if (!it) return;
   if (it.ariaDisabled) note(it.title);
   else if (it.dataset.action) act(JSON.parse(it.dataset.action));
   else if (it.dataset.code) take(it.dataset.code);
@@ -220,7 +238,7 @@ function pointAt(event) {
   // Ignore a new option under a mouse that has not moved since its click.
   if (event.type === 'mouseover' && place(event) === clicked) return;
   const it = event.target.closest?.('[data-code], [data-node]'), option = options?.find(one => one.code === it?.dataset.code);
-  if (it === pointAt.last || !scene || isRunning || document.body.ariaBusy === 'true') return;
+  if (it === pointAt.last || !isPainted || isStage() || isRunning || document.body.ariaBusy === 'true') return;
   // A whole node stays while the pointer moves on to scroll it.
   if (pointAt.last?.dataset.node && !it && event.target.closest?.('aside')) return;
   pointAt.last = it;
@@ -232,14 +250,16 @@ function pointAt(event) {
 document.addEventListener('mouseover', pointAt);
 document.addEventListener('focusin', pointAt);
 document.addEventListener('keydown', event => {
-  if (!scene || event.ctrlKey || event.metaKey || event.altKey) return;
+  if (!isPainted || event.ctrlKey || event.metaKey || event.altKey) return;
   const { key } = event, focused = document.activeElement.closest('[data-code]');
   // These controls have their own use for the space bar and the arrows.
-  const control = document.activeElement.closest(key === ' ' ? 'select, summary, [data-action], [data-move], #run, #jump' : 'select');
-  if (control && /^( |Arrow|Home|End)/.test(key)) return;
-  const move = { r: 'run', n: 'jump', Backspace: 'back', Home: 'start', End: 'end', ' ': live || at < run.length ? 'on' : '', w: 'why', m: 'toggle', e: 'expand', v: 'level', Escape: 'cancel' }[key];
+  const control = document.activeElement.closest(key === ' ' ? 'select, summary, [data-action], [data-move], #run, #jump, #popup' : 'select');
+  if (control && /^( |Arrow|Home|End)/.test(key) || control?.closest('#choices')) return;
+  const move = { r: 'run', s: 'switch', n: 'jump', Backspace: 'back', Home: 'start', End: 'end', ' ': live || at < run.length ? 'on' : '', w: 'why', m: 'toggle', e: 'expand', v: 'level', Escape: 'cancel' }[key];
   const option = isMenuOpen() && options?.find(it => it.key === +key && it.key);
+  if (popup && move) dismiss({ mayResume: move === 'cancel' });
   if (option) take(option.code);
+  else if (isStage() && /^[1-9]$/.test(key) && view.nodes[key - 1]) offer({ actor: String(key - 1) });
   else if (move) perform(move);
   else if (key.startsWith('Arrow') && !$('next').hidden) {
     if (!isMenuOpen()) moves.toggle();
@@ -251,16 +271,19 @@ document.addEventListener('keydown', event => {
   } else return;
   event.preventDefault();
 });
-addEventListener('resize', () => scene && layOut());
+addEventListener('resize', () => isPainted && (isStage() ? paintStage() : layOut()));
 addEventListener('popstate', arrive);
 async function arrive() {
   const hash = location.hash.slice(1), mine = ++asked;
   closeLive();
+  stopAutoplay();
+  popup = undefined;
   document.body.ariaBusy = true;
   const first = recording ?? await load('window', { way: '' });
   if (mine !== asked) return;
   if (typeof first === 'string') return note(first);
-  [view, timeline, scene] = [first, recording?.timeline, undefined];
+  [view, timeline, scene, isPainted] = [first, recording?.timeline, undefined, false];
+  loadChoices();
   if (recording ? recording.live : first.is_simulated || hash.startsWith('run=')) return arriveLive(first, hash);
   const saved = recording?.way ?? view.recorded;
   if (hash === 'end' || !hash && (isTimeline() || view.departure)) return go(saved, saved.length);
@@ -282,4 +305,4 @@ async function arriveLive(first, hash) {
   await arrive();
   note(`This link is not valid for this protocol: ${reason}.`);
 }
-arrive();
+if (!window.isGallery) arrive();

@@ -3,7 +3,7 @@
 
 // The reader's choice, if there was one. By default a saved trace has its menu collapsed.
 let wantsMenu;
-const isMenuOpen = () => !isTimeline() && !isRunning && (wantsMenu ?? !(view.is_saved || live));
+const isMenuOpen = () => !isTimeline() && !isRunning && !isStage() && (wantsMenu ?? !(view.is_saved || live));
 
 // Describes a handler's choice, by its receivers if it sends anything.
 function chosen({ label, sends }) {

@@ -3,7 +3,8 @@
 
 // Returns the epoch of a step, and its label as HTML of about `width` characters.
 function described(step, width) {
-  const { epoch, text } = brief(step.subject), subject = styled(text, width);
+  const { epoch, text } = brief(step.subject), kept = frames[0][step.node].custom.is_description ? withPayload(withoutTypes(text), width) : text;
+  const subject = styled(kept, kept === text ? width : Infinity);
   const html = {
     deliver: subject, action: subject, timeout: text === '()' ? 'timeout' : `timeout: ${subject}`,
     input: step.client ? `${esc(step.client)} asks ${subject}` : subject,
@@ -31,8 +32,11 @@ function gist(step, before, after) {
     if (log.snapshot > old?.snapshot) return `snapshot ≤${log.snapshot}`;
     if (!log.entries.length || JSON.stringify(log) === JSON.stringify(old)) continue;
     const committed = log.entries.filter(({ index }) => old && isCommitted(log, index) && !isCommitted(old, index));
-    const [name, entries] = committed.length ? ['commits', committed] : [esc(log.name), log.entries];
-    return `${name} ${entries.length > 4 ? '… ' : ''}${entries.slice(-4).map(entry => cell(log, entry)).join(' ')}`;
+    const [name, entries] = committed.length ? [`commits up to entry ${committed.at(-1).index}:`, committed] : [esc(log.name), log.entries];
+    const changed = entries.findLast(entry => !old?.entries.some(it => JSON.stringify(it) === JSON.stringify(entry)));
+    if (log.shows_values && changed && !committed.length) return `${name} ${changed.index}: ${cell(log, changed)}`;
+    const shown = entries.slice(log.shows_values ? -1 : -4), start = shown.length < entries.length && !committed.length ? ` from ${shown[0].index}:` : '';
+    return `${name}${start} ${shown.map(entry => cell(log, entry)).join(' ')}`;
   }
   if (after.custom.is_description) {
     const values = (step.kind === 'tick' ? step.changes.map(change) : fieldChanges(step)).filter(([key]) => key !== after.epoch?.name);
@@ -106,18 +110,25 @@ function foldRow({ first, last, summary, changes }) {
     label: () => `<span class="what"><i>steps ${from}–${to}:</i> ${esc(summary)} <i>${effect && `(${effect})`}</i></span>`,
   };
 }
-function mistakeBand({ does, should }) {
+function mistakeBand({ step, does, should }) {
+  const description = view.bug_description;
   // Without the bug, the steps are those of correct code.
-  const html = view.departure ? `<b>⚑ The correct protocol departs here.</b> With the bug: ${esc(wrong({ does: should, should: does }))}`
-    : `<b>⚑ Here is the bug:</b> ${esc(wrong({ does, should }))}`;
+  const html = view.departure ? `<b>⚑ The correct protocol departs here.</b> With the bug: ${esc(description ?? wrong({ does: should, should: does }))}`
+    : `<b>⚑ The bug takes effect in step ${view.skipped + step}:</b> ${esc(description ?? wrong({ does, should }))}`;
   return { band: 'mark', html };
 }
+function asideBand({ remark, lost }, node) {
+  return remark ? { band: 'news', html: `★ ${esc(plain(remark))}` }
+    : { band: 'loss', html: `${icon('drop')} ${esc(`lost: ${plain(lost.message)} from ${view.nodes[node]} to ${view.nodes[lost.to]}`)}` };
+}
+const asidesOf = k => (live ? view.steps[k - 1]?.asides : view.asides[k - 1]) ?? [];
 const isDeparture = k => view.departure && k === view.recorded.length && view.recorded.every((code, i) => code === run[i]);
 function bandsAfter(k) {
   const brokenAt = k => k ? view.steps[k - 1].broken : view.broken;
   const remarks = view.remarks.filter(([after]) => after === k).map(([, remark]) => remark);
   return [
     ...view.mistake?.step === k ? [mistakeBand(view.mistake)] : [],
+    ...asidesOf(k).map(aside => asideBand(aside, view.steps[k - 1].node)),
     ...isDeparture(view.skipped + k) ? [{ band: 'mark', html: `<b>⚑</b> ${esc(view.departure)}` }] : [],
     ...remarks.length ? [{ band: 'remark', html: esc(remarks.join(' · ')) }] : [],
     ...brokenAt(k).filter(([name]) => !k || !brokenAt(k - 1).some(it => it[0] === name)).map(it => violationBand(...it)),
@@ -179,5 +190,6 @@ function side(option, node) {
     top = `<h2>${option ? 'If this happens' : `Step ${at}`}${name && ` at ${esc(name)}`}</h2><p>${esc(fullLabel(step))}</p>${effects(step, esc)}
       ${option?.beyond ? `<p class="broken">Beyond the bounds of the check: ${esc(option.beyond)}. You may still do it.</p>` : ''}`;
   }
-  $('side').innerHTML = top + invariants((step ?? view).broken, !!option) + goals(reached);
+  $('side').innerHTML = top + invariants((step ?? view).broken, !!option) + goals(reached)
+    + (legend().length ? `<h2>Notation</h2>${legend().map(it => `<p>${esc(it)}</p>`).join('')}` : '');
 }

@@ -85,6 +85,15 @@ const isMissing = (key, value) => key && /^(None|\[\]|\{\})$/.test(value);
 
 const short = (value, width) => folded(plain(value.replace(/^Some\((.*)\)$/s, '$1')), width);
 
+// Like `short`, but a long list or map keeps its last items, which are the newest.
+function latest(value, width) {
+  const text = short(value, Infinity), [group, ...rest] = groups(text);
+  if (text.length <= width || rest.length || !group.open || group.open === '(') return folded(text, width);
+  const items = group.items.map(item => joined(item).trim()), kept = [items.pop()];
+  while (items.length && [...kept, items.at(-1)].join(', ').length < width - 12) kept.unshift(items.pop());
+  return group.open + [...items.length ? [items[0].startsWith('…') ? 'earlier ones' : `${items.length} more`] : [], ...kept].join(', ') + group.close;
+}
+
 // A ballot is a round and a node, `2.n1`; of anything larger only the number counts.
 function epochOf(value) {
   const number = value?.match(/(?<![\w.])\d+/)?.[0];
@@ -111,6 +120,16 @@ function brief(text) {
   if (!epoch) return { text: plain(text) };
   const rest = fields.filter(([key, value]) => key !== epoch.name || plain(value) !== epoch.text);
   return { epoch, text: plain(rest.length ? `${name} { ${rest.map(field => field.join(': ')).join(', ')} }` : name) };
+}
+// Removes `Some`, and names the term of a log's entry.
+const withoutTypes = text => text.replace(/\bSome\(([^()]*)\)/g, '$1').replace(/\(([A-Z]\w*)\((\d+)\), /g, (_, name, number) => `(${name.toLowerCase()} ${number}, `);
+// Shortens a message of a protocol that has views. Its collections are its payload, so other fields give way first.
+function withPayload(text, width) {
+  const { name, fields } = parse(text), isPayload = ([, value]) => /^[[{]./.test(value) && value.length > 2;
+  if (text.length <= width || !name || !fields.every(([key]) => key) || !fields.some(isPayload)) return text;
+  const kept = fields.filter(isPayload).map(([key, value]) => `${key}: ${latest(value, Math.max(20, width - name.length - key.length - 8))}`);
+  for (const field of fields.filter(it => !isPayload(it))) if (`${name} { ${kept.join(', ')}, ${field.join(': ')} }`.length <= width) kept.push(field.join(': '));
+  return `${name} { ${kept.join(', ')} }`;
 }
 // Returns a value as HTML, with its fields in a lighter style than its name.
 function styled(text, width) {

@@ -15,7 +15,7 @@ const LEADERS: &str = "[...$('cards').children].filter(it => it.innerText.includ
 
 impl Browser {
     /// Waits for an enabled button whose name starts with `name`, and presses it with the keyboard.
-    fn activate(&mut self, name: &str) {
+    pub(super) fn activate(&mut self, name: &str) {
         let button = format!(
             "[...document.querySelectorAll('button:not([aria-disabled])')]
                .find(it => it.offsetParent && (it.ariaLabel ?? it.innerText).startsWith('{name}'))"
@@ -39,7 +39,7 @@ impl Browser {
     }
 }
 
-fn assert_replays(file: &Path, expected: &str) {
+pub(super) fn assert_replays(file: &Path, expected: &str) {
     let (_, out, _) = decode(binary("replay --json").arg(file).output_in_time());
     assert!(out.contains(expected), "{out}");
 }
