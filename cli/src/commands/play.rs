@@ -4,7 +4,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 use serde_json::json;
-use splitbrain::catalog::Engine;
+use splitbrain_page::Subject;
 
 use super::simulate::{plans, scenario_name};
 use crate::arguments::{Invocation, Play};
@@ -24,7 +24,7 @@ pub(super) fn play(
 
 pub(super) fn serve(
     session: &mut Session<'_>,
-    subject: splitbrain::play::Play,
+    subject: impl Into<Subject>,
     port: u16,
     no_open: bool,
 ) -> Result<u8, CliError> {
@@ -47,7 +47,7 @@ fn subject(
     session: &mut Session<'_>,
     invocation: &Invocation,
     play: &Play,
-) -> Result<splitbrain::play::Play, CliError> {
+) -> Result<Subject, CliError> {
     let is_simulated =
         play.plan.is_some() || play.preset.is_some() || play.seed.or(play.first_run).is_some();
     let unknown = match session.catalog.model(&play.subject) {
@@ -60,16 +60,12 @@ fn subject(
             let plans = plans(session, model, &request, play.plan.as_deref(), play.preset)?;
             let (seed, run) = (play.seed.unwrap_or(1), play.first_run.unwrap_or(0));
             let plan = model.plan(&request, &plans, seed, run)?;
-            return Ok(model.play(&request)?.simulating(&plan, (seed, run)));
+            return Ok(model.play(&request)?.simulating(&plan, (seed, run)).into());
         }
         Ok(model) => {
-            let bug = play.bug.as_deref().map(|bug| model.bug(bug)).transpose()?;
-            let scenario = match (&play.scenario, bug) {
-                (Some(scenario), _) => scenario.as_str(),
-                (None, Some(bug)) => bug.explored.0,
-                (None, None) => model.first_for(Engine::Explore)?.name,
-            };
-            return Ok(model.play(&invocation.request(scenario, play.bug.as_deref()))?);
+            let scenario = play.scenario.as_deref().unwrap_or_default();
+            let request = invocation.request(scenario, play.bug.as_deref());
+            return Ok(Subject::model(model, request)?);
         }
         Err(unknown) => unknown,
     };
@@ -90,9 +86,9 @@ fn subject(
     let (source, text) = read_input(path)?;
     let model = crate::programs::open(session, &play.programs, &text, &source)?;
     if play.without_bug {
-        return Ok(model.play_without_bug(&text, &source)?);
+        return Ok(model.play_without_bug(&text, &source)?.into());
     }
-    Ok(model.play_file(&text, &source)?)
+    Ok(model.play_file(&text, &source)?.into())
 }
 
 /// Opens the user's browser. Failure is ignored, because the address has been printed.
