@@ -30,8 +30,8 @@ runtimes=(
     --config profile.dev.package.splitbrain-async.opt-level=0
 )
 # The ignored tests of the programs `all` that are not checks: a benchmark, and the two with which a
-# reader of the guide saves a file.
-not_checks=(--skip={a_million_operations,election::save_the_counterexample,jobs::find_and_save_the_bug})
+# reader of the guide saves a file. Those of the playground have a stage that builds it.
+not_checks=(--skip={browser::playground::,a_million_operations,election::save_the_counterexample,jobs::find_and_save_the_bug})
 # Cargo only warns about a name that an earlier version lacks.
 unpublished=(--exclude=splitbrain-{workshop,schema,tests,gallery} --exclude={exercises,check-raft,maelstrom-node,test-support})
 
@@ -85,6 +85,13 @@ engine_dependencies() { # cargo arguments
 need_rustfmt_and_clippy() {
     cargo fmt --version > /dev/null 2>&1 || rustup component add rustfmt
     cargo clippy --version > /dev/null 2>&1 || rustup component add clippy
+}
+
+need_chromium() {
+    if ! command -v "${CHROMIUM:-chromium}" chromium-browser google-chrome; then
+        apt-get update
+        apt-get install -y --no-install-recommends chromium
+    fi
 }
 
 # Installs packages of conda-forge below the target folder, and puts them on the path.

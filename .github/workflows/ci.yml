@@ -55,6 +55,33 @@ jobs:
           key: semver-checks-${{ hashFiles('.ci/programs') }}
       - run: .ci/programs semver
 
+  playground:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v7
+      - uses: mamba-org/setup-micromamba@v3
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
+      - run: .ci/programs playground
+      - uses: actions/upload-pages-artifact@v4
+        with:
+          path: target/site
+
+  # Publishes the lessons and the playground. The repository's Pages must use GitHub Actions as their source.
+  site:
+    if: github.event_name == 'push'
+    needs: [run, playground]
+    runs-on: ubuntu-24.04
+    permissions:
+      pages: write
+      id-token: write
+    environment:
+      name: github-pages
+      url: ${{ steps.deploy.outputs.page_url }}
+    steps:
+      - id: deploy
+        uses: actions/deploy-pages@v4
+
   programs:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-24.04
