@@ -94,6 +94,10 @@ impl Browser {
 
     /// Calls a method of the protocol, and collects script errors meanwhile.
     fn call(&mut self, method: &str, parameters: Value) -> Value {
+        self.try_call(method, parameters).unwrap_or_else(|error| panic!("{method}: {error}"))
+    }
+
+    fn try_call(&mut self, method: &str, parameters: Value) -> Result<Value, Value> {
         self.calls += 1;
         let mut call = json!({ "id": self.calls, "method": method, "params": parameters });
         if let Some(session) = &self.session {
@@ -114,8 +118,7 @@ impl Browser {
                 _ => {}
             }
             if message["id"] == self.calls {
-                assert!(message["error"].is_null(), "{method}: {message}");
-                return message["result"].clone();
+                return message.get("result").cloned().ok_or(message["error"].clone());
             }
         }
     }
@@ -133,12 +136,16 @@ impl Browser {
     /// Waits until a condition holds and the page has been drawn.
     fn wait_until(&mut self, condition: &str) {
         let polls = TIMEOUT_SECONDS * 50;
-        let satisfied = self.eval(&format!(
+        let expression = format!(
             "(async () => {{ for (let i = 0; i < {polls}; i++) {{
              try {{ if (document.body.ariaBusy !== 'true' && ({condition})) return true }} catch {{}}
              await new Promise(go => setTimeout(go, 20)) }} }})()"
-        ));
-        if satisfied != true {
+        );
+        let params = json!({ "expression": expression, "awaitPromise": true, "userGesture": true });
+        // After a click on a link, the old page may end during the wait.
+        let response = self.try_call("Runtime.evaluate", params.clone());
+        let response = response.unwrap_or_else(|_| self.call("Runtime.evaluate", params));
+        if response["result"]["value"] != true {
             let page = self.eval("location.href + '\\n' + document.body?.innerText");
             panic!("it never came to this: {condition}\n{}", page.as_str().unwrap_or_default());
         }
