@@ -98,11 +98,24 @@ impl<'a> TransitionWorker<'a> {
         }
     }
 
-    /// Like [`enter_successor`](Self::enter_successor), for a state in a list.
-    pub(super) fn enter(&mut self, list: &StateList, position: u32) -> Result<(), String> {
+    /// Calls `check` on a state of a list. If this unwinds, the list has another state in its place.
+    pub(super) fn inspect<T>(
+        &mut self,
+        list: &mut StateList,
+        position: u32,
+        check: impl FnOnce(&SearchState) -> T,
+    ) -> Result<T, String> {
         let node = self.current.world.nodes[0].make_mut().state.as_any_mut();
-        self.expander.read(list, position, node);
-        self.update_timers()
+        let is_borrowed = self.expander.swap(list, position, node);
+        if !is_borrowed {
+            self.expander.read(list, position, node);
+        }
+        let result = self.update_timers().map(|()| check(&self.current));
+        if is_borrowed {
+            let node = self.current.world.nodes[0].make_mut().state.as_any_mut();
+            self.expander.swap(list, position, node);
+        }
+        result
     }
 
     /// Calls [`list_actions`](Self::list_actions) if a check needs that.

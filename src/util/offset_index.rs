@@ -59,14 +59,15 @@ impl OffsetIndex {
 
     fn grow(&mut self, entries: usize, threads: usize) {
         let old = std::mem::replace(self, OffsetIndex::with_capacity(entries));
+        if threads <= 1 {
+            let occupied =
+                old.cells.into_iter().map(AtomicU64::into_inner).filter(|it| *it != FREE);
+            return occupied.for_each(|cell| self.insert_alone((cell >> 32) as u32, cell as u32));
+        }
         for_each("rehash", threads, old.cells.chunks(REHASH_CHUNK), &|_, cells| {
             let occupied = cells.iter().map(|cell| cell.load(Relaxed)).filter(|cell| *cell != FREE);
             occupied.for_each(|cell| self.insert((cell >> 32) as u32, cell as u32));
         });
-    }
-
-    pub(crate) fn cells(&self) -> usize {
-        self.cells.len()
     }
 
     /// Returns the offset in a cell.
@@ -103,6 +104,17 @@ impl OffsetIndex {
     /// Inserts the offset of a state that is not in the table.
     pub(crate) fn insert(&self, hash: u32, offset: u32) {
         self.insert_min(hash, offset, |_| false);
+    }
+
+    /// Like [`insert`](Self::insert), but without an atomic operation, which would wait for all
+    /// earlier writes to memory.
+    #[inline]
+    pub(crate) fn insert_alone(&mut self, hash: u32, offset: u32) {
+        let mut index = self.wrapped(hash as usize);
+        while *self.cells[index].get_mut() != FREE {
+            index = self.wrapped(index + 1);
+        }
+        *self.cells[index].get_mut() = u64::from(hash) << 32 | u64::from(offset);
     }
 
     /// Inserts an offset and returns its cell. Of the offsets whose states are equal according to
@@ -161,7 +173,7 @@ mod tests {
         for offset in 0..100_000 {
             index.ensure_capacity(offset as usize + 1, 3);
             index.insert(hash(offset), offset);
-            assert_eq!(index.cells() * 8, OffsetIndex::peak_bytes(offset as usize + 1, 0));
+            assert_eq!(index.cells.len() * 8, OffsetIndex::peak_bytes(offset as usize + 1, 0));
         }
         assert!(
             (0..100_000).all(|offset| index.find(hash(offset), |found| found == offset).is_some())

@@ -9,8 +9,8 @@ use std::cell::Cell;
 use std::collections::VecDeque;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::sync::{Mutex, OnceLock, PoisonError};
-use std::thread::available_parallelism;
+use std::sync::{Mutex, OnceLock};
+use std::thread::{ThreadId, available_parallelism};
 
 use rayon::{Scope, ThreadPool, Yield};
 use splitbrain_invariants::interrupt::{Interrupt, abandon};
@@ -124,19 +124,6 @@ fn shared_pool() -> Option<&'static ThreadPool> {
     POOL.get_or_init(start).as_ref()
 }
 
-/// Hands out the items of an iterator to several threads, in order.
-pub(crate) struct WorkQueue<I>(Mutex<I>);
-
-impl<I: Iterator> WorkQueue<I> {
-    pub(crate) fn new(items: I) -> Self {
-        WorkQueue(Mutex::new(items))
-    }
-
-    pub(crate) fn take(&self) -> Option<I::Item> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).next()
-    }
-}
-
 /// Calls `work` with each item and its index, on up to `threads` threads.
 ///
 /// If several calls unwind, the first item's unwinding is resumed, as it would be on one thread.
@@ -212,27 +199,44 @@ pub(crate) fn touch_pages<T: Copy + Send + Sync>(threads: usize, memory: &mut [T
     });
 }
 
+/// Hands out the indices below a count. Each thread starts with the same consecutive ones in every
+/// phase, so their data is in its cache. It then takes those of other threads from the end.
+pub(crate) struct Shares {
+    claimed: Vec<AtomicBool>,
+    threads: usize,
+    caller: ThreadId,
+    helpers: AtomicUsize,
+}
+
+impl Shares {
+    pub(crate) fn new(count: usize, threads: usize) -> Shares {
+        let claimed = (0..count).map(|_| AtomicBool::new(false)).collect();
+        Shares { claimed, threads, caller: std::thread::current().id(), helpers: 0.into() }
+    }
+
+    /// Returns the indices for one call of [`on_threads`]. Each is claimed when it is reached.
+    pub(crate) fn claim(&self) -> impl Iterator<Item = usize> {
+        let is_caller = std::thread::current().id() == self.caller;
+        let thread = if is_caller { 0 } else { 1 + self.helpers.fetch_add(1, Ordering::Relaxed) };
+        let count = self.claimed.len();
+        let first = thread * count / self.threads;
+        let end = (thread + 1) * count / self.threads;
+        let order = (first..end).chain((0..first).rev()).chain((end..count).rev());
+        order.filter(|index| !self.claimed[*index].swap(true, Ordering::Relaxed))
+    }
+}
+
 /// Calls `work` with each index below `count`.
 fn run(phase: &str, threads: usize, count: usize, work: &(dyn Fn(usize) + Sync)) {
     let threads = threads.min(count);
     if threads < 2 {
         return (0..count).for_each(work);
     }
-    let claimed: Vec<AtomicBool> = (0..count).map(|_| AtomicBool::new(false)).collect();
-    let started = AtomicUsize::new(0);
+    let shares = Shares::new(count, threads);
     let failures = Mutex::new(Vec::new());
-    let caller = std::thread::current().id();
     on_threads(phase, threads, &|| {
-        // Each thread starts with the same items in every phase, so their data is in its cache. It
-        // then takes the items of other threads from the end.
-        let is_caller = std::thread::current().id() == caller;
-        let thread = if is_caller { 0 } else { 1 + started.fetch_add(1, Ordering::Relaxed) };
-        let first = thread * count / threads;
-        let end = (thread + 1) * count / threads;
-        for index in (first..end).chain((0..first).rev()).chain((end..count).rev()) {
-            if !claimed[index].swap(true, Ordering::Relaxed)
-                && let Err(payload) = catch_unwind(AssertUnwindSafe(|| work(index)))
-            {
+        for index in shares.claim() {
+            if let Err(payload) = catch_unwind(AssertUnwindSafe(|| work(index))) {
                 failures.lock().expect("pushing does not panic").push((index, payload));
             }
         }

@@ -253,6 +253,7 @@ impl<'a> Search<'a> for TransitionSearch<'a> {
             self.findings.pass_notes.push(Note::WholeStates);
         }
         self.findings.pass_notes.extend(self.merged_states());
+        self.stored.drop_on(self.limits.threads);
         (self.findings, SearchStats { bytes, ..SearchStats::default() })
     }
 }

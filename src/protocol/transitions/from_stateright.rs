@@ -87,43 +87,33 @@ impl<M: StaterightModel> Transitions for StaterightSystem<M> {
     }
 
     fn next(&self, state: &Self::State, enabled: &mut Enabled<'_, Self>) {
-        let model: &M = self;
-        let mut actions = Vec::with_capacity(16);
-        model.actions(state, &mut actions);
-        let mut steps = Vec::with_capacity(actions.len());
-        let mut panics = Vec::new();
-        for action in actions {
-            let name = enabled
-                .needs_names()
-                .then(|| with_sorted_sets(&model.format_action(&action)).into_boxed_str());
-            match catch_unwind(AssertUnwindSafe(|| model.next_state(state, action))) {
-                Ok(Some(next)) if model.within_boundary(&next) => {
-                    steps.push((name, StaterightState::new(next)));
-                }
-                Ok(_) => {}
-                Err(payload) => panics.push((name, Postponed::new(payload))),
-            }
-        }
-
         // A model may list its actions in the order of a hash table, which differs in each call.
-        if enabled.needs_names() {
-            steps.shared_sort_by(|a, b| a.0.cmp(&b.0).then_with(|| a.1.cmp_for_files(&b.1)));
+        let panics = if let ActionsTaken::Unnamed(drafts) = &mut enabled.taken {
+            // Each draft frees an old one at once, so the allocator can reuse its memory.
+            let mut steps = Vec::with_capacity(32);
+            let add = |_, next: Self::State| steps.push((next.hash, drafts.add_draft(next)));
+            let panics = self.for_each_step(state, false, add);
+            steps.sort_by_key(|(hash, _)| *hash);
+            for (_, draft) in steps {
+                enabled.actions.push((enabled.next_action(None), draft));
+            }
+            panics
         } else {
-            steps.sort_by_key(|(_, next)| next.hash);
-        }
-        let mut position = 0;
-        let mut action = |name: Option<Box<str>>| {
-            position += 1;
-            let number = if name.is_some() { 0 } else { position - 1 };
-            StaterightAction { number, name }
+            let needs_names = !matches!(enabled.taken, ActionsTaken::Count(_));
+            let mut steps = Vec::new();
+            let panics = self.for_each_step(state, needs_names, |name, to| steps.push((name, to)));
+            if needs_names {
+                steps.shared_sort_by(|a, b| a.0.cmp(&b.0).then_with(|| a.1.cmp_for_files(&b.1)));
+            }
+            for (name, next) in steps {
+                enabled.add(enabled.next_action(name), |state| *state = next);
+            }
+            panics
         };
-        for (name, next) in steps {
-            enabled.add_successor(action(name), next);
-        }
 
         // A panic belongs to the step that takes its action, and not to the one that enables it.
         for (name, panic) in panics {
-            enabled.add(action(name), |_| panic.resume());
+            enabled.add(enabled.next_action(name), |_| panic.resume());
         }
     }
 
@@ -186,18 +176,37 @@ fn with_sorted_sets(text: &str) -> String {
     sorted
 }
 
-impl<T: Transitions> Enabled<'_, T> {
-    fn needs_names(&self) -> bool {
-        !matches!(self.taken, ActionsTaken::Unnamed(_) | ActionsTaken::Count(_))
+impl<M: StaterightModel> Enabled<'_, StaterightSystem<M>> {
+    fn next_action(&self, name: Option<Box<str>>) -> StaterightAction {
+        let number = if name.is_some() { 0 } else { self.actions.len() as u32 };
+        StaterightAction { number, name }
     }
+}
 
-    /// Like [`add`](Self::add), but saves a search the copy that `next` would replace.
-    #[inline]
-    fn add_successor(&mut self, action: T::Action, next: T::State) {
-        match &mut self.taken {
-            ActionsTaken::Unnamed(drafts) => self.actions.push((action, drafts.add_draft(next))),
-            _ => self.add(action, |state| *state = next),
+impl<M: StaterightModel> StaterightSystem<M> {
+    /// Visits the name and the target of each step within the boundary. Returns the actions that
+    /// have panicked.
+    fn for_each_step(
+        &self,
+        state: &M::State,
+        needs_names: bool,
+        mut visit: impl FnMut(Option<Box<str>>, StaterightState<M::State>),
+    ) -> Vec<(Option<Box<str>>, Postponed)> {
+        let model: &M = self;
+        let mut actions = Vec::with_capacity(16);
+        model.actions(state, &mut actions);
+        let mut panics = Vec::new();
+        for action in actions {
+            let name = needs_names.then(|| with_sorted_sets(&model.format_action(&action)).into());
+            match catch_unwind(AssertUnwindSafe(|| model.next_state(state, action))) {
+                Ok(Some(next)) if model.within_boundary(&next) => {
+                    visit(name, StaterightState::new(next));
+                }
+                Ok(_) => {}
+                Err(payload) => panics.push((name, Postponed::new(payload))),
+            }
         }
+        panics
     }
 }
 

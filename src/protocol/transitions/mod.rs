@@ -7,6 +7,7 @@ pub(crate) mod compact;
 pub(crate) mod fair_actions;
 #[cfg(feature = "stateright")]
 pub(crate) mod from_stateright;
+mod pages;
 pub(crate) mod small_set;
 pub(crate) mod state_expander;
 pub(crate) mod state_key;

@@ -2,7 +2,7 @@
 //! or action is boxed. The search itself refers to them by index.
 
 use std::any::Any;
-use std::mem::{replace, take};
+use std::mem::{replace, swap, take};
 
 use crate::protocol::transitions::state_key::KeyedDrafts;
 use crate::protocol::transitions::storage::{StateDraft, StateDrafts};
@@ -49,6 +49,10 @@ pub trait StateExpander {
     fn has_stored_text(&mut self, stored: &StoredStates, successor: usize) -> bool;
     /// Returns the offset of a successor, if it is stored.
     fn offset_of(&self, stored: &StoredStates, successor: usize) -> Option<u32>;
+    /// Returns the hash by which a successor is looked up.
+    fn hash_of(&self, successor: usize) -> u32;
+    /// Returns whether a lookup of a successor accepts the state at a place in a list.
+    fn is_at(&self, successor: usize, list: &StateList, offset: u32) -> bool;
     /// Returns the [`Transitions::State`] that was expanded last. Fairness must be loaded.
     fn expanded(&self) -> &dyn Any;
     /// Whether a successor differs from that state.
@@ -68,6 +72,8 @@ pub trait StateExpander {
     fn swap_successor(&mut self, successor: usize, node: &mut dyn Any) -> bool;
     /// Puts a state of a list into a node, and leaves its timers as they are.
     fn read(&self, list: &StateList, offset: u32, node: &mut dyn Any);
+    /// Exchanges a state of a list with that of a node, if it is kept whole. Returns whether it is.
+    fn swap(&self, list: &mut StateList, offset: u32, node: &mut dyn Any) -> bool;
     /// Sets the timers of a node to the actions that are enabled in its state. If `next` panics,
     /// the node has none.
     fn set_timers(&mut self, node: &mut dyn Any);
@@ -230,6 +236,14 @@ impl<T: Transitions> StateExpander for TypedExpander<'_, T> {
         self.find(stored, self.successors[successor].1)
     }
 
+    fn hash_of(&self, successor: usize) -> u32 {
+        self.successors[successor].1.hash
+    }
+
+    fn is_at(&self, successor: usize, list: &StateList, offset: u32) -> bool {
+        self.drafts.is_at(self.successors[successor].1, list, offset)
+    }
+
     fn expanded(&self) -> &dyn Any {
         &self.expanded
     }
@@ -276,6 +290,11 @@ impl<T: Transitions> StateExpander for TypedExpander<'_, T> {
     fn read(&self, list: &StateList, offset: u32, node: &mut dyn Any) {
         let node = node.downcast_mut::<Node<T>>().expect(OWN_NODE);
         self.drafts.read(list, offset, &mut node.state);
+    }
+
+    fn swap(&self, list: &mut StateList, offset: u32, node: &mut dyn Any) -> bool {
+        let node = node.downcast_mut::<Node<T>>().expect(OWN_NODE);
+        self.drafts.borrow_mut(list, offset).map(|state| swap(state, &mut node.state)).is_some()
     }
 
     fn set_timers(&mut self, node: &mut dyn Any) {

@@ -87,6 +87,9 @@ impl<T: Transitions> StateDrafts<T::State> for KeyedDrafts<'_, T> {
     fn borrow<'l>(&self, list: &'l StateList, offset: u32) -> Option<&'l T::State> {
         self.inner.borrow(list, offset + 1)
     }
+    fn borrow_mut<'l>(&self, list: &'l mut StateList, offset: u32) -> Option<&'l mut T::State> {
+        self.inner.borrow_mut(list, offset + 1)
+    }
     fn new_list(&self) -> StateList {
         self.inner.new_list()
     }

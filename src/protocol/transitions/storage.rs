@@ -10,6 +10,7 @@ use rustc_hash::FxHasher;
 
 use crate::protocol::Data;
 use crate::protocol::transitions::compact::{BitReader, BitWriter, Compact};
+use crate::protocol::transitions::pages::Pages;
 
 /// How exploration stores states: the value of
 /// [`Transitions::STORAGE`](crate::Transitions::STORAGE). Both options are exact, and give the same
@@ -54,22 +55,23 @@ pub enum StateList {
     Whole(Box<dyn WholeList>),
 }
 
-/// A vector of states of unknown type.
+/// Whole states of unknown type.
 pub trait WholeList: Any + Send + Sync {
-    fn count(&self) -> usize;
+    fn next_offset(&self) -> usize;
     fn bytes(&self) -> usize;
     fn are_equal(&self, offset: usize, other: &StateList, other_offset: usize) -> bool;
     fn exchange(&mut self, one: usize, other: usize);
     fn keep_first(&mut self, count: usize);
-    fn take_all_of(&mut self, other: &mut StateList);
+    fn take_all_of(&mut self, other: &mut StateList) -> usize;
+    fn drop_all(&mut self, threads: usize);
 }
 
-impl<S: Data> WholeList for Vec<S> {
-    fn count(&self) -> usize {
-        self.len()
+impl<S: Data> WholeList for Pages<S> {
+    fn next_offset(&self) -> usize {
+        self.end()
     }
     fn bytes(&self) -> usize {
-        size_of_val(&**self)
+        self.len() * size_of::<S>()
     }
     fn are_equal(&self, offset: usize, other: &StateList, other_offset: usize) -> bool {
         self[offset] == other.whole::<S>()[other_offset]
@@ -80,8 +82,11 @@ impl<S: Data> WholeList for Vec<S> {
     fn keep_first(&mut self, count: usize) {
         self.truncate(count);
     }
-    fn take_all_of(&mut self, other: &mut StateList) {
-        self.append(other.whole_mut());
+    fn take_all_of(&mut self, other: &mut StateList) -> usize {
+        self.append(other.whole_mut())
+    }
+    fn drop_all(&mut self, threads: usize) {
+        self.clear(threads);
     }
 }
 
@@ -91,7 +96,7 @@ impl StateList {
     pub(crate) fn next_offset(&self) -> usize {
         match self {
             StateList::Words(words) => words.len(),
-            StateList::Whole(states) => states.count(),
+            StateList::Whole(states) => states.next_offset(),
         }
     }
 
@@ -129,10 +134,15 @@ impl StateList {
         }
     }
 
-    /// Moves all states of `other` to the end of this list.
-    pub(super) fn append(&mut self, other: &mut StateList) {
+    /// Moves all states of `other` to the end of this list. Returns the amount by which their
+    /// places grow.
+    pub(super) fn append(&mut self, other: &mut StateList) -> usize {
         match self {
-            StateList::Words(words) => words.append(other.words_mut()),
+            StateList::Words(words) => {
+                let base = words.len();
+                words.append(other.words_mut());
+                base
+            }
             StateList::Whole(states) => states.take_all_of(other),
         }
     }
@@ -149,12 +159,12 @@ impl StateList {
         words
     }
 
-    fn whole<S: Data>(&self) -> &Vec<S> {
+    fn whole<S: Data>(&self) -> &Pages<S> {
         let StateList::Whole(states) = self else { unreachable!("{OWN_LIST}") };
         (&**states as &dyn Any).downcast_ref().expect(OWN_LIST)
     }
 
-    fn whole_mut<S: Data>(&mut self) -> &mut Vec<S> {
+    fn whole_mut<S: Data>(&mut self) -> &mut Pages<S> {
         let StateList::Whole(states) = self else { unreachable!("{OWN_LIST}") };
         (&mut **states as &mut dyn Any).downcast_mut().expect(OWN_LIST)
     }
@@ -191,6 +201,10 @@ pub(super) trait StateDrafts<S>: Debug + Send + Sync {
     }
     /// Returns a state of a list, if it is kept whole.
     fn borrow<'l>(&self, _list: &'l StateList, _offset: u32) -> Option<&'l S> {
+        None
+    }
+    /// Like [`borrow`](Self::borrow), for a state that is exchanged with another.
+    fn borrow_mut<'l>(&self, _list: &'l mut StateList, _offset: u32) -> Option<&'l mut S> {
         None
     }
     /// Returns an empty list of the kind that the methods below take.
@@ -289,6 +303,9 @@ impl<S: Data> StateDrafts<S> for WholeDrafts<S> {
     fn borrow<'l>(&self, list: &'l StateList, offset: u32) -> Option<&'l S> {
         Some(&list.whole()[offset as usize])
     }
+    fn borrow_mut<'l>(&self, list: &'l mut StateList, offset: u32) -> Option<&'l mut S> {
+        Some(&mut list.whole_mut()[offset as usize])
+    }
     fn are_equal(&self, one: StateDraft, other: StateDraft) -> bool {
         self.draft(one) == self.draft(other)
     }
@@ -296,7 +313,7 @@ impl<S: Data> StateDrafts<S> for WholeDrafts<S> {
         into.clone_from(self.draft(draft));
     }
     fn new_list(&self) -> StateList {
-        StateList::Whole(Box::new(Vec::<S>::new()))
+        StateList::Whole(Box::new(Pages::<S>::new()))
     }
     fn is_at(&self, draft: StateDraft, list: &StateList, offset: u32) -> bool {
         *self.draft(draft) == list.whole::<S>()[offset as usize]

@@ -7,6 +7,7 @@ use crate::util::offset_index::OffsetIndex;
 
 /// The number of places at which a search ends. It leaves room for the successors of one state.
 const MAX_OFFSET: usize = 3_000_000_000;
+const ENDS_WHEN_FULL: &str = "a full list ends the search";
 
 /// The visited states, numbered in order of discovery. Several threads can look states up at once.
 pub struct StoredStates {
@@ -111,7 +112,7 @@ impl StoredStates {
         let hash = write(&mut self.list);
         self.add_offset(offset);
         self.index.ensure_capacity(self.offsets.len(), 1);
-        self.index.insert(hash, offset);
+        self.index.insert_alone(hash, offset);
     }
 
     /// Stores all states of `list`, which are new and have these places there. Returns the amount
@@ -123,8 +124,7 @@ impl StoredStates {
         list: &mut StateList,
         offsets: impl Iterator<Item = u32>,
     ) -> u32 {
-        let base = self.next_offset();
-        self.list.append(list);
+        let base = u32::try_from(self.list.append(list)).expect(ENDS_WHEN_FULL);
         offsets.for_each(|offset| self.add_offset(base + offset));
         base
     }
@@ -135,8 +135,15 @@ impl StoredStates {
         &self.index
     }
 
+    /// Drops the states on up to `threads` threads.
+    pub(crate) fn drop_on(self, threads: usize) {
+        if let StateList::Whole(mut states) = self.list {
+            states.drop_all(threads);
+        }
+    }
+
     fn next_offset(&self) -> u32 {
-        u32::try_from(self.list.next_offset()).expect("a full list ends the search")
+        u32::try_from(self.list.next_offset()).expect(ENDS_WHEN_FULL)
     }
 
     #[inline]

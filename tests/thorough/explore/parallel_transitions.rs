@@ -10,7 +10,7 @@ use proptest::prelude::*;
 use splitbrain::engine::{Observer, Progress};
 use splitbrain::explore::{Exploration, Limits, explore};
 use splitbrain::invariants::interrupt::abandon;
-use splitbrain::{Enabled, Fairness, Scenario, StateStorage, Transitions, data};
+use splitbrain::{Act, Enabled, Fairness, Scenario, StateStorage, Transitions, data};
 use test_support::compare::threads::on_any_threads;
 use test_support::deadline::wait_until;
 use test_support::effort::cases;
@@ -183,11 +183,23 @@ proptest! {
 
 #[test]
 fn a_large_search_has_the_same_result_with_batches_of_the_usual_size() {
+    compare_large_searches::<true>();
+    compare_large_searches::<false>();
+}
+
+fn compare_large_searches<const COMPACT: bool>() {
     let bad = [None; 2];
     let bad_target = None;
     let panics = None;
-    let system =
-        Scrambled::<true> { seed: 1, size: 70_000, outside: 30, bad, bad_target, goal: 9, panics };
+    let system = Scrambled::<COMPACT> {
+        seed: 1,
+        size: 70_000,
+        outside: 30,
+        bad,
+        bad_target,
+        goal: 9,
+        panics,
+    };
     let scenario = system.scenario(true, None);
     let on = |threads| observed(&scenario, &Limits { threads, ..Limits::default() }, usize::MAX);
     let (one, three) = (on(1), on(3));
@@ -211,6 +223,8 @@ enum FanKind {
     Meeting,
     /// The first expansion of state 5 differs from all others.
     ImpureOnce,
+    /// State 1 waits until state 2 has been expanded. All others lead to state 100, and then to 101.
+    Joined,
 }
 
 static EXPANDED_ON: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
@@ -226,6 +240,7 @@ impl Transitions for Fan {
     fn next(&self, &state: &u32, enabled: &mut Enabled<'_, Self>) {
         static ARRIVALS: AtomicU32 = AtomicU32::new(0);
         static HAS_DIFFERED: AtomicBool = AtomicBool::new(false);
+        static HAS_EXPANDED_TWO: AtomicBool = AtomicBool::new(false);
         if state == 0 {
             return (1..=self.width).for_each(|to| enabled.add(to, |state| *state = to));
         }
@@ -239,6 +254,13 @@ impl Transitions for Fan {
                 wait_until("another thread arrives", || ARRIVALS.load(Ordering::SeqCst) >= both);
             }
             (FanKind::ImpureOnce, 5) if !HAS_DIFFERED.swap(true, Ordering::Relaxed) => *next = 0,
+            (FanKind::Joined, 1) => {
+                wait_until("state 2 is expanded", || HAS_EXPANDED_TWO.load(Ordering::SeqCst));
+            }
+            (FanKind::Joined, _) => {
+                HAS_EXPANDED_TWO.fetch_or(state == 2, Ordering::SeqCst);
+                *next = if state < 100 { 100 } else { 101 };
+            }
             _ => {}
         });
     }
@@ -263,6 +285,15 @@ fn two_threads_expand_states_at_the_same_time() {
     let limits = Limits { threads: 2, force_parallel: true, ..Limits::default() };
     let explored = run_search(&fan(9, FanKind::Meeting), &limits);
     assert_eq!(explored.states, 10);
+}
+
+/// While one thread waits, the other finishes its own states, and then takes earlier ones.
+#[test]
+fn the_first_parent_wins_even_if_it_is_expanded_last() {
+    let scenario = fan(9, FanKind::Joined).always("low", "It stays low.", |_, state| *state < 101);
+    let limits = Limits { threads: 2, force_parallel: true, ..Limits::default() };
+    let explored = run_search(&scenario, &limits);
+    assert_eq!(explored.found[0].trace[0].act, Act::Timeout(2));
 }
 
 #[test]
