@@ -40,6 +40,9 @@ pub enum Engine {
     CompactTwoThreads,
     /// The explorer on a Stateright model.
     FromStateright,
+    /// The same on two threads.
+    #[serde(rename = "from-stateright-2")]
+    FromStaterightTwoThreads,
     /// splitbrain's reference search, against which the explorer is tested.
     Plain,
     /// Stateright on a native model, breadth first.
@@ -64,7 +67,7 @@ pub enum Engine {
 
 impl Engine {
     /// All engines, in table order.
-    pub const ALL: [Engine; 17] = [
+    pub const ALL: [Engine; 18] = [
         Engine::Splitbrain,
         Engine::Symmetry,
         Engine::TwoThreads,
@@ -73,6 +76,7 @@ impl Engine {
         Engine::Compact,
         Engine::CompactTwoThreads,
         Engine::FromStateright,
+        Engine::FromStaterightTwoThreads,
         Engine::Plain,
         Engine::StaterightBfs,
         Engine::StaterightDfs,
@@ -97,6 +101,7 @@ impl Engine {
             Engine::Compact => "splitbrain, compact",
             Engine::CompactTwoThreads => "compact, 2 threads",
             Engine::FromStateright => "splitbrain, adapter",
+            Engine::FromStaterightTwoThreads => "adapter, 2 threads",
             Engine::Plain => "splitbrain, reference search",
             Engine::StaterightBfs => "Stateright BFS",
             Engine::StaterightDfs => "Stateright DFS",
@@ -124,6 +129,7 @@ impl Engine {
             Engine::TwoThreads | Engine::TwoProcesses => Engine::Splitbrain,
             Engine::SymmetryTwoThreads => Engine::Symmetry,
             Engine::CompactTwoThreads => Engine::Compact,
+            Engine::FromStaterightTwoThreads => Engine::FromStateright,
             Engine::StaterightBfsTwoThreads => Engine::StaterightBfs,
             Engine::StaterightDfsTwoThreads => Engine::StaterightDfs,
             sequential => sequential,
@@ -163,12 +169,17 @@ pub fn search(subject: Subject, engine: Engine) -> Outcome {
         Subject::Register { clients, servers, history } => {
             search_scenario(engine, register::scenario(clients, servers, history))
         }
-        Subject::Elevator => {
-            search_system(engine, systems::elevator::Building { people: 2, cars: 2, floors: 4 })
+        Subject::Elevator(floors) => {
+            search_system(engine, systems::elevator::Building { people: 2, cars: 2, floors })
         }
-        Subject::Slush => search_system(engine, systems::slush::Slush { rounds: 1 }),
-        Subject::FlatPaxos => search_system(engine, systems::paxos::Paxos),
-        Subject::Philosophers => search_system(engine, systems::philosophers::Table { seats: 15 }),
+        Subject::Slush(rounds) => search_system(engine, systems::slush::Slush { rounds }),
+        Subject::FlatPaxos => search_system(engine, systems::paxos::Paxos::<4, 3> { values: 3 }),
+        Subject::LargeFlatPaxos => {
+            search_system(engine, systems::paxos::Paxos::<4, 4> { values: 2 })
+        }
+        Subject::Philosophers(seats) => {
+            search_system(engine, systems::philosophers::Table { seats })
+        }
         Subject::Gallery(model, _) => measure(|| search_gallery(engine, model)),
         Subject::Raft(scenario) => search_catalog(engine, &RaftModel, scenario, &[]),
         Subject::RaftAtMostOnce { crashes } => {
@@ -190,6 +201,8 @@ fn search_system(engine: Engine, system: impl System) -> Outcome {
         Engine::StaterightBfs | Engine::StaterightDfs => search_stateright(engine, Twin(system)),
         _ => Outcome::Failed { why: no_model_error(engine) },
     };
+    let phase_timer = tracing::dispatcher::get_default(Clone::clone);
+    let search = move || tracing::dispatcher::with_default(&phase_timer, search);
     // Stateright never searches on the main thread, where allocation is faster.
     std::thread::spawn(search).join().expect("the search does not panic")
 }

@@ -41,14 +41,16 @@ pub enum Subject {
     Lock(&'static str),
     /// The scenario `large` of a transition system in the gallery, given its name and its title.
     Gallery(&'static str, &'static str),
-    /// Two elevators for two people on four floors.
-    Elevator,
-    /// One round of Slush on three hosts.
-    Slush,
-    /// Paxos on four replicas, as one global state.
+    /// Two elevators for two people, on this many floors.
+    Elevator(i8),
+    /// This many rounds of Slush on three hosts.
+    Slush(u8),
+    /// Paxos on four replicas, as one global state, with two ballots and three values.
     FlatPaxos,
-    /// Fifteen dining philosophers.
-    Philosophers,
+    /// The same with three ballots and two values.
+    LargeFlatPaxos,
+    /// This many dining philosophers.
+    Philosophers(usize),
 }
 
 impl Subject {
@@ -63,7 +65,7 @@ impl Subject {
             Raft(_) | RaftAtMostOnce { .. } => "raft",
             Lock(_) => "lock",
             Gallery(..) => "gallery",
-            Elevator | Slush | FlatPaxos | Philosophers => "system",
+            Elevator(_) | Slush(_) | FlatPaxos | LargeFlatPaxos | Philosophers(_) => "system",
         }
     }
 
@@ -88,10 +90,16 @@ impl Subject {
             }
             Lock(scenario) => format!("the catalog's lock service, scenario `{scenario}`"),
             Gallery(_, title) => format!("the gallery's {title}, a transition system"),
-            Elevator => "2 elevators for 2 people on 4 floors, a transition system".to_string(),
-            Slush => "one round of Slush on 3 hosts, a transition system".to_string(),
+            Elevator(floors) => {
+                format!("2 elevators for 2 people on {floors} floors, a transition system")
+            }
+            Slush(1) => "one round of Slush on 3 hosts, a transition system".to_string(),
+            Slush(rounds) => format!("{rounds} rounds of Slush on 3 hosts, a transition system"),
             FlatPaxos => "Paxos with 4 replicas and 2 ballots, a transition system".to_string(),
-            Philosophers => "15 dining philosophers, a transition system".to_string(),
+            LargeFlatPaxos => {
+                "Paxos with 4 replicas and 3 ballots, a transition system".to_string()
+            }
+            Philosophers(seats) => format!("{seats} dining philosophers, a transition system"),
         }
     }
 }
@@ -165,6 +173,14 @@ const SYSTEM: &[Engine] = &[
     StaterightBfs,
     StaterightBfsTwoThreads,
 ];
+const LARGE_SYSTEM: &[Engine] = &[
+    Splitbrain,
+    TwoThreads,
+    TwoProcesses,
+    FromStateright,
+    FromStaterightTwoThreads,
+    StaterightBfsTwoThreads,
+];
 
 /// Every workload, in table order.
 pub const WORKLOADS: &[Workload] = &[
@@ -236,8 +252,8 @@ pub const WORKLOADS: &[Workload] = &[
     Workload::gallery("paxos-commit", "Paxos Commit"),
     Workload::gallery("snapshot-store", "snapshot-isolated store"),
     // Stateright's depth-first search of the elevator needs gigabytes.
-    Workload::new("elevator", Full, Elevator).counts(281_976, 1_578_914, Some(40)).on(SYSTEM),
-    Workload::new("slush", Full, Slush)
+    Workload::new("elevator", Full, Elevator(4)).counts(281_976, 1_578_914, Some(40)).on(SYSTEM),
+    Workload::new("slush", Full, Slush(1))
         .counts(274_678, 1_621_538, Some(42))
         .on(SYSTEM)
         .slow_on(&[StaterightDfs]),
@@ -245,10 +261,18 @@ pub const WORKLOADS: &[Workload] = &[
         .counts(48_514, 385_572, Some(21))
         .on(SYSTEM)
         .slow_on(&[StaterightDfs]),
-    Workload::new("philosophers", Full, Philosophers)
+    Workload::new("philosophers", Full, Philosophers(15))
         .counts(65_539, 983_085, Some(88))
         .on(SYSTEM)
         .slow_on(&[StaterightDfs]),
+    Workload::large_system("elevator-7", Elevator(7)).counts(7_563_137, 65_662_158, Some(46)),
+    Workload::large_system("slush-4", Slush(4)).counts(6_489_160, 39_919_688, Some(123)),
+    Workload::large_system("flat-paxos-3", LargeFlatPaxos).counts(3_348_523, 31_876_289, Some(31)),
+    Workload::large_system("philosophers-20", Philosophers(20)).counts(
+        2_097_155,
+        41_943_100,
+        Some(118),
+    ),
 ];
 
 /// Returns the workload with this name.
@@ -293,6 +317,14 @@ impl Workload {
 
     const fn gallery(name: &'static str, title: &'static str) -> Self {
         Workload::new(name, Long, Gallery(name, title)).on(THREADS)
+    }
+
+    const fn large_system(name: &'static str, subject: Subject) -> Self {
+        Workload::new(name, Long, subject).on(LARGE_SYSTEM).slow_on(&[
+            Compact,
+            CompactTwoThreads,
+            StaterightBfs,
+        ])
     }
 
     const fn counts(self, states: u64, transitions: u64, depth: Option<u32>) -> Self {

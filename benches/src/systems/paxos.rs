@@ -1,28 +1,29 @@
-//! `SimplifiedFastPaxos/Paxos` with four replicas, two ballots and three values. Its state has no
-//! heap allocation. The ballot 0 and the value 0 stand for none.
+//! `SimplifiedFastPaxos/Paxos` with `N` replicas and the ballots below `B`. Its state
+//! has no heap allocation. The ballot 0 and the value 0 stand for none.
 
 use splitbrain::data;
 
 use super::System;
 
 #[data]
-pub(crate) struct Paxos;
+pub(crate) struct Paxos<const N: usize, const B: usize> {
+    pub(crate) values: u8,
+}
 
-/// The arrays of three are indexed by ballot.
-#[data(Default, Compact)]
-pub(crate) struct State {
-    prepared: [bool; 3],
-    proposed: [u8; 3],
-    replicas: [Replica; 4],
+#[data(Compact)]
+pub(crate) struct State<const N: usize, const B: usize> {
+    prepared: [bool; B],
+    proposed: [u8; B],
+    replicas: [Replica<B>; N],
     decision: u8,
 }
 
-#[data(Copy, Default, Compact)]
-struct Replica {
+#[data(Copy, Compact)]
+struct Replica<const B: usize> {
     ballot: usize,
     vote: (usize, u8),
-    promised: [Option<(usize, u8)>; 3],
-    accepted: [u8; 3],
+    promised: [Option<(usize, u8)>; B],
+    accepted: [u8; B],
 }
 
 /// A quorum is named by the one replica that is `absent` from it.
@@ -35,16 +36,17 @@ pub(crate) enum Action {
     Decide { absent: usize, ballot: usize },
 }
 
-impl System for Paxos {
-    type State = State;
+impl<const N: usize, const B: usize> System for Paxos<N, B> {
+    type State = State<N, B>;
     type Action = Action;
 
-    fn initial(&self) -> Vec<State> {
-        vec![State::default()]
+    fn initial(&self) -> Vec<Self::State> {
+        let replica = Replica { ballot: 0, vote: (0, 0), promised: [None; B], accepted: [0; B] };
+        vec![State { prepared: [false; B], proposed: [0; B], replicas: [replica; N], decision: 0 }]
     }
 
-    fn actions(&self, state: &State, mut enable: impl FnMut(Action)) {
-        for ballot in 1..3 {
+    fn actions(&self, state: &Self::State, mut enable: impl FnMut(Action)) {
+        for ballot in 1..B {
             enable(Action::Prepare { ballot });
             let is_proposed = state.proposed[ballot] != 0;
             for (at, replica) in state.replicas.iter().enumerate() {
@@ -55,12 +57,12 @@ impl System for Paxos {
                     enable(Action::Accept { at, ballot });
                 }
 
-                let quorum = || (0..4).filter(|it| *it != at).map(|it| &state.replicas[it]);
+                let quorum = || (0..N).filter(|it| *it != at).map(|it| &state.replicas[it]);
                 if !is_proposed
                     && quorum().all(|it| it.promised[ballot].is_some())
                     && let Some((_, forced)) = quorum().filter_map(|it| it.promised[ballot]).max()
                 {
-                    for value in (1..=3).filter(|value| forced == 0 || *value == forced) {
+                    for value in (1..=self.values).filter(|value| forced == 0 || *value == forced) {
                         enable(Action::Propose { absent: at, ballot, value });
                     }
                 }
@@ -71,7 +73,7 @@ impl System for Paxos {
         }
     }
 
-    fn apply(&self, state: &mut State, action: Action) {
+    fn apply(&self, state: &mut Self::State, action: Action) {
         match action {
             Action::Prepare { ballot } => state.prepared[ballot] = true,
             Action::Promise { at, ballot } => {
@@ -88,7 +90,7 @@ impl System for Paxos {
         }
     }
 
-    fn is_safe(&self, state: &State) -> bool {
+    fn is_safe(&self, state: &Self::State) -> bool {
         state.proposed.contains(&state.decision)
     }
 }
@@ -99,6 +101,9 @@ mod tests {
 
     use super::super::tests::counts;
     use super::*;
+
+    type Paxos = super::Paxos<4, 3>;
+    type State = super::State<4, 3>;
 
     fn renamed(state: &State, [a, b, c]: [u8; 3]) -> State {
         let rename = |value: u8| [0, a, b, c][usize::from(value)];
@@ -141,8 +146,11 @@ mod tests {
     #[test]
     fn with_symmetry_it_has_the_counts_of_tlc_and_a_decision_stays() {
         let stays = |_: &Paxos, old: &State, new: &State| [0, new.decision].contains(&old.decision);
-        let scenario =
-            Scenario::of("paxos", Paxos).always_step("stays", "A decision stays.", stays);
+        let scenario = Scenario::of("paxos", Paxos { values: 3 }).always_step(
+            "stays",
+            "A decision stays.",
+            stays,
+        );
         assert_eq!(counts(scenario), (1_207, 22));
     }
 }
