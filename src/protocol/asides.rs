@@ -1,4 +1,4 @@
-//! What a handler or a monitor tells the reader of a trace, besides the effects of a step.
+//! Remarks and lost messages that a handler or a monitor adds to a trace.
 
 use std::cell::RefCell;
 

@@ -333,7 +333,7 @@ struct ChunkQueue<'c> {
     chunks: Vec<Mutex<Option<&'c mut StateChunk>>>,
     threads: usize,
     shares: Shares,
-    /// The chunks from this index on are no longer needed.
+    /// The chunks from this index on are not needed.
     end: AtomicUsize,
 }
 
