@@ -1,4 +1,4 @@
-//! A tutorial in eight chapters, a cheat sheet and a glossary. This module contains no code.
+//! A tutorial in nine chapters, a cheat sheet and a glossary. This module contains no code.
 //!
 //! Start with [chapter 1](chapter_1). The chapters model Raft's leader election and find three
 //! bugs.
@@ -40,6 +40,7 @@ macro_rules! links {
             "[chapter 6]: crate::guide::chapter_6\n",
             "[chapter 7]: crate::guide::chapter_7\n",
             "[chapter 8]: crate::guide::chapter_8\n",
+            "[chapter 9]: crate::guide::chapter_9\n",
             "[cheat sheet]: crate::guide::cheat_sheet\n",
             "[glossary]: crate::guide::glossary\n",
             links_to_files! {
@@ -50,6 +51,7 @@ macro_rules! links {
                 "generated tests" => "conformance.md#generated-tests",
                 "histories" => "histories.md",
                 "index" => "README.md",
+                "knockouts" => "warnings.md#knockouts",
                 "linearizable protocols" => "modelling.md#linearizability",
                 "liveness" => "liveness.md",
                 "logs" => "conformance.md",
@@ -61,6 +63,7 @@ macro_rules! links {
                 "refinement" => "specifications.md#refinement",
                 "regression tests" => "verdicts.md#regression-tests",
                 "repeats" => "simulation.md#where-inputs-come-from",
+                "responds" => "liveness.md#is-each-request-answered",
                 "warnings" => "warnings.md",
                 "simulation" => "simulation.md",
                 "transactions" => "histories.md#transactions",
@@ -97,12 +100,16 @@ pub mod chapter_5 {}
 pub mod chapter_6 {}
 
 #[doc = links!()]
-#[doc = include_str!("../docs/guide/7-real-code.md")]
+#[doc = include_str!("../docs/guide/7-passes.md")]
 pub mod chapter_7 {}
 
 #[doc = links!()]
-#[doc = include_str!("../docs/guide/8-refinement.md")]
+#[doc = include_str!("../docs/guide/8-real-code.md")]
 pub mod chapter_8 {}
+
+#[doc = links!()]
+#[doc = include_str!("../docs/guide/9-refinement.md")]
+pub mod chapter_9 {}
 
 #[doc = links!()]
 #[doc = include_str!("../docs/cheat-sheet.md")]

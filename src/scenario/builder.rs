@@ -213,7 +213,7 @@ impl<P: Protocol> Scenario<P> {
 
     /// Restricts crashes to these nodes.
     ///
-    /// For an example, see [chapter 8 of the guide](crate::guide::chapter_8).
+    /// For an example, see [chapter 9 of the guide](crate::guide::chapter_9).
     pub fn may_crash(mut self, nodes: impl IntoIterator<Item = NodeId>) -> Self {
         self.may_crash = Some(nodes.into_iter().collect());
         self

@@ -120,7 +120,9 @@ pub struct Violation {
 /// _, node| ..)`. The same goes for a [`Goal`] and a [`Mapping`](crate::Mapping).
 ///
 /// No file records a captured value. So a scenario that has one cannot use checkpoints, several
-/// machines or shards, and cannot resume a campaign.
+/// machines or shards, and cannot resume a campaign. When you replay a saved counterexample, the
+/// invariant uses the value that it captures now. To make the replay fail if that value has
+/// changed, include the value in the invariant's name, which you can build at run time.
 #[doc(alias("Property", "safety"))]
 #[derive(Clone, Debug)]
 pub struct Invariant<P: Protocol> {

@@ -10,7 +10,7 @@ impl<P: Saved> Scenario<P> {
     /// Checks a log of a real system against the scenario, by searching for a run that explains it
     /// (trace validation): `scenario.check_log(&log).assert_conforms()`.
     ///
-    /// For an example, see [chapter 7 of the guide](crate::guide::chapter_7).
+    /// For an example, see [chapter 8 of the guide](crate::guide::chapter_8).
     ///
     /// # Panics
     /// If the log cannot be read.

@@ -244,48 +244,6 @@ fn five_nodes_under_partitions() {
     large(5, None).simulation(settings).simulate(100, 1).assert_holds();
 }
 
-use splitbrain::{RandomInputs, To};
-
-/// Each node adds up the amounts of all clients.
-#[data(Saved)]
-struct Account;
-
-impl Protocol for Account {
-    type State = u64;
-    type Message = u8; // The bug: an amount may not fit.
-    type Timer = Nothing;
-    type Input = u16;
-    type Event = Nothing;
-
-    fn random_inputs(&self) -> Option<RandomInputs<u16>> {
-        Some(RandomInputs::new(0..1000_u16))
-    }
-
-    fn start(&self, _: &mut Outbox<Self>) -> u64 {
-        0
-    }
-
-    fn on_input(&self, sum: &mut u64, amount: u16, out: &mut Outbox<Self>) {
-        *sum += u64::from(amount);
-        out.broadcast(amount as u8);
-    }
-
-    fn on_message(&self, sum: &mut u64, _: NodeId, amount: u8, _: &mut Outbox<Self>) {
-        *sum += u64::from(amount);
-    }
-}
-
-#[test]
-fn the_smallest_amount_that_fails_is_256() {
-    let equal = Invariant::<Account>::quiescent("equal", "The sums are equal.", |_, nodes| {
-        let difference = nodes[0].state.abs_diff(nodes[1].state);
-        if difference == 0 { Ok(()) } else { violated(format!("they differ by {difference}")) }
-    });
-    let scenario = Scenario::new("account", Account, 2).client([(To::Any, 1), (To::Any, 2)]);
-    let checked = scenario.invariant(equal).check();
-    assert!(checked.assert_violates("equal").reason.starts_with("they differ by 256"));
-}
-
 use splitbrain::RecoveryConfig;
 
 fn elects_a_leader() -> Invariant<Election> {
@@ -309,6 +267,73 @@ fn every_run_elects_a_leader_after_its_faults() {
         matches!(event, Event::Elected { .. })
     });
     large(5, None).simulation(SimulationConfig::default().progress(progress)).simulate(100, 1).assert_holds();
+}
+
+use splitbrain::testing::WarningKind;
+use splitbrain::{RandomInputs, To};
+
+/// Each node adds up the amounts of all clients.
+#[data(Saved)]
+struct Account {
+    random_amounts: bool,
+}
+
+impl Protocol for Account {
+    type State = u64;
+    type Message = u8;
+    type Timer = Nothing;
+    type Input = u16;
+    type Event = Nothing;
+
+    fn start(&self, _: &mut Outbox<Self>) -> u64 {
+        0
+    }
+
+    fn on_input(&self, sum: &mut u64, amount: u16, out: &mut Outbox<Self>) {
+        *sum += u64::from(amount);
+        out.broadcast(amount as u8);
+    }
+
+    fn on_message(&self, sum: &mut u64, _: NodeId, amount: u8, _: &mut Outbox<Self>) {
+        *sum += u64::from(amount);
+    }
+
+    fn random_inputs(&self) -> Option<RandomInputs<u16>> {
+        self.random_amounts.then(|| RandomInputs::new(0..1000_u16))
+    }
+}
+
+fn account(random_amounts: bool, drops: u16) -> Scenario<Account> {
+    Scenario::new("account", Account { random_amounts }, 2)
+        .client([(To::Any, 1), (To::Any, 2)])
+        .faults(Faults { drops, ..Faults::NONE })
+        .goal(Goal::node("added", "Some node has both amounts.", |node| node.state >= 3))
+}
+
+#[test]
+fn nothing_checks_that_amounts_arrive() {
+    let checked = account(false, 1).check();
+    assert!(checked.verdict.holds());
+    assert!(checked.warnings().iter().any(|warning| warning.kind() == WarningKind::NoProgress));
+}
+
+fn equal_sums() -> Invariant<Account> {
+    Invariant::<Account>::quiescent("equal", "The sums are equal.", |_, nodes| {
+        let difference = nodes[0].state.abs_diff(nodes[1].state);
+        if difference == 0 { Ok(()) } else { violated(format!("they differ by {difference}")) }
+    })
+}
+
+#[test]
+fn a_lost_amount_never_arrives() {
+    account(false, 1).invariant(equal_sums()).check().assert_violates("equal");
+    account(false, 0).invariant(equal_sums()).explore().assert_holds();
+}
+
+#[test]
+fn the_smallest_amount_that_fails_is_256() {
+    let checked = account(true, 0).invariant(equal_sums()).check();
+    assert!(checked.assert_violates("equal").reason.starts_with("they differ by 256"));
 }
 
 use splitbrain::RawNode;

@@ -9,17 +9,18 @@ use test_support::files::read_text;
 
 use super::{blocks, inline_links, link_definitions, path, read};
 
-const CHAPTERS: [&str; 7] = [
+const CHAPTERS: [&str; 8] = [
     "docs/guide/1-first-model.md",
     "docs/guide/2-invariants.md",
     "docs/guide/3-faults.md",
     "docs/guide/4-counterexamples.md",
     "docs/guide/5-simulation.md",
     "docs/guide/6-liveness.md",
-    "docs/guide/7-real-code.md",
+    "docs/guide/7-passes.md",
+    "docs/guide/8-real-code.md",
 ];
 /// The last chapter, whose code is independent of the others.
-const REFINEMENT: &str = "docs/guide/8-refinement.md";
+const REFINEMENT: &str = "docs/guide/9-refinement.md";
 const CHEAT_SHEET: &str = "docs/cheat-sheet.md";
 const CODE: &str = "docs/guide/code";
 
@@ -30,7 +31,7 @@ mod relocated {
 
     pub mod testing {
         use splitbrain::engine::Saved;
-        pub use splitbrain::testing::CheckOptions;
+        pub use splitbrain::testing::{CheckOptions, WarningKind};
         use splitbrain::{Scenario, testing};
 
         use super::super::{CODE, path};
@@ -86,6 +87,13 @@ mod election {
     }
 
     #[test]
+    fn chapter_7_shows_the_warning_that_its_pass_prints() {
+        let check = || account(false, 1).check().assert_holds();
+        let Some((_, printed)) = test_support::child::in_child(&[], check) else { return };
+        assert!(printed.contains(&super::blocks(super::CHAPTERS[6], "text")[0]), "{printed}");
+    }
+
+    #[test]
     fn the_forgotten_vote_is_not_found_without_a_restart() {
         let faults = Faults { crashes: 1, ..Faults::NONE };
         with_crash(Some(Bug::ForgetsVote)).faults(faults).check().assert_holds();
@@ -107,7 +115,7 @@ mod refinement {
     include!("../../../docs/guide/code/refinement.rs");
 
     #[test]
-    fn chapter_8_quotes_the_reason() {
+    fn chapter_9_quotes_the_reason() {
         let faults = Faults { duplicates: 1, crashes: 1, restarts: 1, ..Faults::NONE };
         let verdict = stream(faults).may_crash([NodeId(1)]).explore().verdict.to_string();
         assert!(verdict.contains(super::blocks(super::REFINEMENT, "text")[0].trim()), "{verdict}");
