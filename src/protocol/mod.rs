@@ -96,20 +96,43 @@ impl<T: Clone + Eq + Ord + Hash + Debug + Send + Sync + 'static> Data for T {}
 
 /// The code of one node, as a deterministic state machine.
 ///
-/// The value that implements this trait is the configuration, which all nodes share. Each handler
-/// updates the node's [`State`](Protocol::State) and acts through the [`Outbox`]. The [crate
+/// The value that implements this trait is the configuration, which all nodes share. The [crate
 /// documentation](crate) has an example.
 ///
-/// Only [`start`](Protocol::start) and [`on_message`](Protocol::on_message) are required. Add
-/// [`on_timeout`](Protocol::on_timeout) for timers, [`on_input`](Protocol::on_input) for client
-/// requests, and [`restart`](Protocol::restart) for durable state. Use [`Nothing`] for an
-/// associated type that the protocol does not need.
+/// # Handlers
+///
+/// Each handler updates the node's [`State`](Protocol::State) and acts through the [`Outbox`]. Every
+/// protocol has the first two, and most need nothing beyond this table.
+///
+/// | Handler | Called when | Needed |
+/// |---|---|---|
+/// | [`start`](Self::start) | the node starts | always |
+/// | [`on_message`](Self::on_message) | a message arrives | always |
+/// | [`on_timeout`](Self::on_timeout) | a timer fires | if it sets timers |
+/// | [`on_input`](Self::on_input) | a client sends a request | if it has clients |
+/// | [`restart`](Self::restart) | the node restarts after a crash | if some state is durable |
+/// | [`on_disconnect`](Self::on_disconnect) | a connection ends | if the scenario has connections |
+///
+/// Use [`Nothing`] for an associated type that the protocol does not need.
 ///
 /// Handlers must be pure. They may depend only on their arguments, [`Outbox::now`] and
 /// [`Outbox::choose`]. Do not use real clocks, randomness, I/O, floats, global state, or
 /// collections with an unstable order such as `HashMap`.
 ///
 /// To unit-test handlers, use a [`RawNode`](crate::RawNode).
+///
+/// # Optional methods
+///
+/// The other methods have defaults that suit a first model. They are listed in this order:
+///
+/// | To | Implement |
+/// |---|---|
+/// | say what clients send, and when | [`accepts`](Self::accepts), [`random_inputs`](Self::random_inputs), [`awaited_answers`](Self::awaited_answers) |
+/// | make a message wait, or mark a timer as work | [`defers`](Self::defers), [`is_work`](Self::is_work) |
+/// | help a search to finish | [`ignores`](Self::ignores), [`terms_in_state`](Self::terms_in_state), [`terms_in_message`](Self::terms_in_message) |
+/// | show traces and diagrams in the protocol's own terms | [`describe_state`](Self::describe_state), [`describe_message`](Self::describe_message), [`describe_input`](Self::describe_input), [`describe_event`](Self::describe_event), [`visualize`](Self::visualize), [`client_name`](Self::client_name), [`action`](Self::action), [`action_at`](Self::action_at) |
+/// | compare a real system with the model | [`summarize`](Self::summarize) |
+/// | print the model's limits with its verdicts | [`leaves_out`](Self::leaves_out), [`assumes`](Self::assumes) |
 #[doc(alias = "Actor")]
 pub trait Protocol: Data {
     /// The state of one node.
@@ -123,6 +146,8 @@ pub trait Protocol: Data {
     /// The outputs of a node, such as a response or "elected". Monitors and goals see them; other
     /// nodes do not.
     type Event: Data;
+
+    // The handlers.
 
     /// Returns the initial state of node `out.me()`. Call [`Outbox::choose`] for several possible
     /// initial states.
@@ -157,6 +182,16 @@ pub trait Protocol: Data {
         )
     }
 
+    /// Returns the state after a restart, given the state at the crash. This method defines what is
+    /// durable.
+    ///
+    /// By default nothing is durable: it calls [`start`](Protocol::start). A crash cancels all
+    /// timers, so set them again here.
+    fn restart(&self, crashed: &Self::State, out: &mut Outbox<Self>) -> Self::State {
+        let _ = crashed;
+        self.start(out)
+    }
+
     /// Handles the end of a connection to `peer`, if the scenario has
     /// [connections](crate::Scenario::with_tcp). The default panics.
     ///
@@ -171,6 +206,8 @@ pub trait Protocol: Data {
         )
     }
 
+    // Clients.
+
     /// Returns whether the node can take `input` now. Clients send only inputs that are accepted.
     /// By default all are.
     ///
@@ -179,6 +216,31 @@ pub trait Protocol: Data {
         let _ = (me, state, input);
         true
     }
+
+    /// Describes the inputs with a proptest strategy: `Some(RandomInputs::new(0..100_u8))`.
+    ///
+    /// Each simulated run then samples its own inputs, their number and their targets, and a failure's
+    /// inputs are shrunk. A search sends the scripts of [`Scenario::client`](crate::Scenario::client). If
+    /// there are none, it takes three inputs from the strategy, and its verdict lists them.
+    ///
+    /// The strategy must depend only on the protocol's configuration.
+    fn random_inputs(&self) -> Option<RandomInputs<Self::Input>> {
+        None
+    }
+
+    /// Makes simulated clients wait for each answer and never retry, as a protocol needs that would
+    /// execute a repeated request twice. Returns a function that gives the client and the request
+    /// number (from 0) that an event answers: `Some(|done| Some((done.client, done.number)))`.
+    ///
+    /// This replaces [`SimulationConfig::answered`](crate::simulate::SimulationConfig::answered()),
+    /// and scripts are sent only once. After faults stop, a client gives up a request that
+    /// a fault [may have lost](crate::simulate#clients-after-faults-stop). In exploration, only
+    /// [`accepts`](Protocol::accepts) and input guards make a client wait.
+    fn awaited_answers(&self) -> Option<Answered<Self>> {
+        None
+    }
+
+    // Scheduling.
 
     /// Returns whether `message` has to wait until the node's state changes, for example because a
     /// server is busy. By default no message waits.
@@ -199,6 +261,18 @@ pub trait Protocol: Data {
         let _ = (me, state, from, message);
         false
     }
+
+    /// Returns whether `timer` continues work that its node has begun, as opposed to a timeout.
+    ///
+    /// [`Scenario::timer`](crate::Scenario::timer) does not count such a timer,
+    /// [`Scenario::timers_wait_for`](crate::Scenario::timers_wait_for) does not hold it back, and
+    /// [`Invariant::quiescent`](crate::Invariant::quiescent) is not checked while one is set.
+    fn is_work(&self, timer: &Self::Timer) -> bool {
+        let _ = timer;
+        false
+    }
+
+    // Hints for a search.
 
     /// Returns whether `message` is obsolete: it can have no effect on this node now **or in any
     /// later state**, like a vote from an old term. The default is `false`, which is always safe.
@@ -242,14 +316,7 @@ pub trait Protocol: Data {
         let _ = (message, terms);
     }
 
-    /// Selects the fields of a state that logs and generated tests of a real system refer to:
-    /// `summary.field("last_index", state.log.len())`. See [`conformance`](crate::conformance).
-    ///
-    /// By default they use the `Debug` output of the whole state. A state that grows without bound
-    /// needs a summary, or long logs are slow to check.
-    fn summarize(&self, state: &Self::State, summary: &mut Summary) {
-        let _ = (state, summary);
-    }
+    // Traces and diagrams.
 
     /// Describes a node in the protocol's own terms: its role, and the fields and logs that matter.
     /// [`StateView`] has an example.
@@ -288,43 +355,10 @@ pub trait Protocol: Data {
         let _ = (state, view);
     }
 
-    /// Describes the inputs with a proptest strategy: `Some(RandomInputs::new(0..100_u8))`.
-    ///
-    /// Each simulated run then samples its own inputs, their number and their targets, and a failure's
-    /// inputs are shrunk. A search sends the scripts of [`Scenario::client`](crate::Scenario::client). If
-    /// there are none, it takes three inputs from the strategy, and its verdict lists them.
-    ///
-    /// The strategy must depend only on the protocol's configuration.
-    fn random_inputs(&self) -> Option<RandomInputs<Self::Input>> {
-        None
-    }
-
-    /// Makes simulated clients wait for each answer and never retry, as a protocol needs that would
-    /// execute a repeated request twice. Returns a function that gives the client and the request
-    /// number (from 0) that an event answers: `Some(|done| Some((done.client, done.number)))`.
-    ///
-    /// This replaces [`SimulationConfig::answered`](crate::simulate::SimulationConfig::answered()),
-    /// and scripts are sent only once. After faults stop, a client gives up a request that
-    /// a fault [may have lost](crate::simulate#clients-after-faults-stop). In exploration, only
-    /// [`accepts`](Protocol::accepts) and input guards make a client wait.
-    fn awaited_answers(&self) -> Option<Answered<Self>> {
-        None
-    }
-
     /// Returns the name that diagrams and reasons show in place of a client's id, such as `c0`.
     fn client_name(&self, client: ClientId) -> Option<&'static str> {
         let _ = client;
         None
-    }
-
-    /// Returns the state after a restart, given the state at the crash. This method defines what is
-    /// durable.
-    ///
-    /// By default nothing is durable: it calls [`start`](Protocol::start). A crash cancels all
-    /// timers, so set them again here.
-    fn restart(&self, crashed: &Self::State, out: &mut Outbox<Self>) -> Self::State {
-        let _ = crashed;
-        self.start(out)
     }
 
     /// Returns a name for the step in which `timer` fires, such as `fill the big jug`, if timers
@@ -340,15 +374,18 @@ pub trait Protocol: Data {
         self.action(timer)
     }
 
-    /// Returns whether `timer` continues work that its node has begun, as opposed to a timeout.
+    // Conformance.
+
+    /// Selects the fields of a state that logs and generated tests of a real system refer to:
+    /// `summary.field("last_index", state.log.len())`. See [`conformance`](crate::conformance).
     ///
-    /// [`Scenario::timer`](crate::Scenario::timer) does not count such a timer,
-    /// [`Scenario::timers_wait_for`](crate::Scenario::timers_wait_for) does not hold it back, and
-    /// [`Invariant::quiescent`](crate::Invariant::quiescent) is not checked while one is set.
-    fn is_work(&self, timer: &Self::Timer) -> bool {
-        let _ = timer;
-        false
+    /// By default they use the `Debug` output of the whole state. A state that grows without bound
+    /// needs a summary, or long logs are slow to check.
+    fn summarize(&self, state: &Self::State, summary: &mut Summary) {
+        let _ = (state, summary);
     }
+
+    // Verdicts.
 
     /// Describes what exploration of this protocol omits. It is printed with the verdict.
     fn leaves_out(&self) -> Option<String> {
@@ -360,6 +397,8 @@ pub trait Protocol: Data {
     fn assumes(&self) -> Option<String> {
         None
     }
+
+    // Hooks for the engines.
 
     /// Returns the hooks of a protocol that stands for a real program.
     #[doc(hidden)]
