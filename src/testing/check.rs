@@ -57,7 +57,8 @@ impl<P: Protocol> Scenario<P> {
     /// checks for them add a few seconds to a proof.
     ///
     /// To look further, set `SPLITBRAIN_BUDGET` to a multiple of the budget, or `SPLITBRAIN_SEED` to
-    /// another seed.
+    /// another seed. The module `testing` says [how the budget is
+    /// spent](crate::testing#how-the-budget-is-spent).
     ///
     /// For an example, see the [crate documentation](crate#example).
     ///

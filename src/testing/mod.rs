@@ -8,6 +8,8 @@
 //! A long check prints its progress. It ends as inconclusive before the machine runs out of memory,
 //! or at the limit of [`CheckOptions::time`], [`SimulationOptions::time`] or
 //! [`ExploreOptions::time`](crate::explore::ExploreOptions::time).
+//!
+#![doc = include_str!("details.md")]
 
 // `check` and `engines` run a scenario, and return an `outcome` or an `error`.
 // `checked` asserts on an outcome, `failure`, `pass`, `warnings` and `coverage` word it, and `files`

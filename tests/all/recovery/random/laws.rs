@@ -1,5 +1,5 @@
-//! Laws that relate the verdicts of two checks, and so need no oracle. docs/verdicts.md states them
-//! with their exceptions.
+//! Laws that relate the verdicts of two checks, and so need no oracle. src/testing/details.md states
+//! them with their exceptions.
 //!
 //! For other cases, run `FIRST_CASE=1000 PROPTEST_CASES=5000 cargo test laws -- --nocapture`.
 //! With `PROPTEST_CASES=1`, that prints the case.
