@@ -1,12 +1,14 @@
 //! Turns a cluster file into a scenario: unmodified servers and clients, their faults, and the
-//! checks of what the clients print. `docs/clusters.md` in the repository describes the file.
+//! checks of what the clients print. In the repository, `docs/clusters.md` is a tutorial, and
+//! `docs/cluster-file.md` lists the keys. This page has the exact rules and the corner cases.
 //!
 //! ```no_run
 //! let cluster = splitbrain_cluster::Cluster::load("cluster.toml".as_ref())?;
 //! cluster.scenario().simulate(100, 1).assert_holds();
 //! # Ok::<(), splitbrain_cluster::Error>(())
 //! ```
-
+//!
+#![doc = include_str!("details.md")]
 #![warn(missing_docs)]
 
 // `nodes` has the profile with which the engines sample, shrink and show a cluster, and `assertion`

@@ -1,6 +1,6 @@
-//! The rules for a verdict, as `docs/clusters.md` states them. An [`Audit`] is a pure function of the
-//! plain [`Step`]s of one run: it decides when each phase ends, whether the cluster has recovered
-//! (`progress`, `obligations` and `heuristics`), and what the run has tested (`goals` and
+//! The rules for a verdict, as the crate's `details.md` states them. An [`Audit`] is a pure function
+//! of the plain [`Step`]s of one run: it decides when each phase ends, whether the cluster has
+//! recovered (`progress`, `obligations` and `heuristics`), and what the run has tested (`goals` and
 //! `coverage`).
 
 mod activity;
