@@ -16,7 +16,8 @@
 //!
 //! Redirected standard output depends only on the command, except for `bench`. Rates and progress
 //! go to standard error.
-
+//!
+#![doc = include_str!("details.md")]
 #![warn(missing_docs)]
 // `println!` panics if the reader has closed the pipe.
 #![warn(clippy::print_stderr, clippy::print_stdout)]
