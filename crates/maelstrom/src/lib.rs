@@ -13,7 +13,8 @@
 //! ```
 //!
 //! Nodes run only on Linux on x86-64 with glibc.
-
+//!
+#![doc = include_str!("details.md")]
 #![warn(missing_docs)]
 
 // Maelstrom's protocol.
