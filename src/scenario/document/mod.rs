@@ -56,6 +56,8 @@ const CAUSAL_DELIVERY: &str = "causal delivery: a change waits for all that its 
 /// let found = documents::<Typed>("typed", &[&['a'], &['b']]).explore();
 /// assert_eq!(found.assert_violates("strong-convergence").steps.len(), 4);
 /// ```
+///
+#[doc = include_str!("details.md")]
 pub trait Document: Sized + Send + 'static {
     /// A local edit.
     type Edit: Data;
