@@ -26,7 +26,7 @@ pub(crate) struct CheckLog {
     pub(crate) names: Vec<String>,
     /// The kinds of events that the system always logs, so that a missing line means that the event
     /// did not happen. Examples: `all`, `receive,timeout`, or `send:vote` for sending a Vote
-    /// message; see docs/logs.md [default: every kind that appears in the log]
+    /// message; see docs/conformance.md [default: every kind that appears in the log]
     #[arg(long, alias = "always", value_name = "WHAT", value_delimiter = ',')]
     pub(crate) always_logged: Vec<String>,
     /// The kinds of events that the system does not always log. Examples: `send`, `send:vote`, or
