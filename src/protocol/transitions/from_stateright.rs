@@ -81,9 +81,11 @@ impl<M: StaterightModel> Transitions for StaterightSystem<M> {
 
     fn first(&self) -> Vec<Self::State> {
         let within = self.init_states().into_iter().filter(|state| self.within_boundary(state));
-        let mut states = Vec::from_iter(within.map(StaterightState::new));
-        states.shared_sort_by(StaterightState::cmp_for_files);
-        states
+        // This is the order of `cmp_for_files`, which would format a state for each comparison.
+        let states = within.map(StaterightState::new).map(|state| (format!("{state:?}"), state));
+        let mut states = Vec::from_iter(states);
+        states.shared_sort();
+        states.into_iter().map(|(_, state)| state).collect()
     }
 
     fn next(&self, state: &Self::State, enabled: &mut Enabled<'_, Self>) {
