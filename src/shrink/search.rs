@@ -19,6 +19,17 @@ use crate::system::untyped::{
 const MAX_LEN_FOR_REQUESTS: usize = 20;
 /// The state limit of [`proves_shortest`].
 const PROOF_STATES: usize = 50_000;
+/// The states for each step of the trace that [`if_narrow`] may visit.
+const NARROW_STATES: usize = 16;
+
+/// Searches the budget of a trace if that has only a few states for each step, as when a counter
+/// overflows. Returns whether it has continued with a shortest trace.
+pub(super) fn if_narrow(shrinker: &mut TraceShrinker<'_>) -> bool {
+    let steps = shrinker.failing.steps();
+    let mut bounded = within_budget_of(&shrinker.scenario, &shrinker.failing);
+    bounded.depth = Some(steps as u32);
+    accept_first_within(shrinker, &bounded, shrinker.effort.states.min(NARROW_STATES * steps))
+}
 
 /// Replaces a shortest trace that has samples with one that a search finds, if there is one. That
 /// one shows only the choices that matter, and a search can prove later that its violation is
@@ -58,22 +69,36 @@ pub(super) fn with_first_requests(shrinker: &mut TraceShrinker<'_>) {
     accept_first_found(shrinker, &bounded);
 }
 
-/// Continues with the counterexample of `bounded`, if it has one that is allowed.
-fn accept_first_found(shrinker: &mut TraceShrinker<'_>, bounded: &AnyScenario) {
-    let found = search(shrinker, bounded).map_or(Vec::new(), |explored| explored.found);
+/// Continues with the counterexample of `bounded`, and returns `true`, if it has one that is allowed.
+fn accept_first_found(shrinker: &mut TraceShrinker<'_>, bounded: &AnyScenario) -> bool {
+    accept_first_within(shrinker, bounded, shrinker.effort.states)
+}
+
+fn accept_first_within(
+    shrinker: &mut TraceShrinker<'_>,
+    bounded: &AnyScenario,
+    states: usize,
+) -> bool {
+    let found = search(shrinker, bounded, states).map_or(Vec::new(), |explored| explored.found);
     if let Some(found) = found.into_iter().find(|it| it.invariant == shrinker.violation.invariant)
         && let Some(violation) = shrinker.violation_of(&found.trace)
     {
         shrinker.accept(found.trace, violation);
+        return true;
     }
+    false
 }
 
-/// Explores `bounded` as far as the effort and the budget allow.
-fn search(shrinker: &mut TraceShrinker<'_>, bounded: &AnyScenario) -> Option<Exploration> {
+/// Explores at most this many `states` of `bounded`, as far as the budget allows.
+fn search(
+    shrinker: &mut TraceShrinker<'_>,
+    bounded: &AnyScenario,
+    states: usize,
+) -> Option<Exploration> {
     // To reach a state of programs, their steps are repeated from the start.
     let steps = shrinker.failing.steps() as u64;
     let state_cost = if bounded.runs_programs() { costly::cost(bounded, steps) } else { 1 };
-    let states = (shrinker.effort.states as u64).min(shrinker.budget.left() / state_cost) as usize;
+    let states = (states as u64).min(shrinker.budget.left() / state_cost) as usize;
     if !has_at_most_starts(bounded, states) {
         return None;
     }
@@ -101,7 +126,9 @@ pub(super) fn shorter(shrinker: &mut TraceShrinker<'_>) -> Minimality {
     }
     let steps = shrinker.failing.len() - initial_step_count(&shrinker.failing);
     bounded.depth = Some(steps.saturating_sub(1) as u32);
-    let Some(found) = search(shrinker, &bounded) else { return Minimality::LocallyMinimal };
+    let Some(found) = search(shrinker, &bounded, shrinker.effort.states) else {
+        return Minimality::LocallyMinimal;
+    };
     let is_cut_off = |it: &Omission| matches!(it, Omission::Stopped(_) | Omission::Recovery { .. });
     let is_complete = found.exhausted && !found.evidence.omitted.iter().any(is_cut_off);
     let same = |invariant: &str| invariant == shrinker.violation.invariant;

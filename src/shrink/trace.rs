@@ -7,6 +7,7 @@ use crate::scenario::sampled_inputs::SEARCH_STREAMS;
 use crate::scenario::{DETERMINISTIC, Failure, NO_PANIC};
 use crate::shrink::allowed::Allowed;
 use crate::shrink::faults::ExtraFaults;
+use crate::shrink::fix_status::may_depend_on_samples;
 use crate::shrink::lenient::{self, Replayer, RewriteStrategy};
 use crate::shrink::requests::{Requests, Substitute};
 use crate::shrink::{
@@ -20,6 +21,8 @@ use crate::system::{LivenessViolation, Replayed};
 
 /// The number of steps above which kinds of step and rounds of requests are removed first.
 const LATE_FAILURE: usize = 500;
+/// The number of steps above which a small search comes before the other stages.
+const LONG_TRACE: usize = 120;
 /// The default state limit of the searches for a simulated run. More states rarely shorten it.
 const STATES_FOR_RUNS: usize = 20_000;
 
@@ -151,11 +154,16 @@ impl TraceShrinker<'_> {
     /// Shortens the trace as far as possible, and reorders it.
     pub(super) fn minimize(&mut self) -> Minimality {
         let mut minimality = self.shorten();
-        if matches!(minimality, Minimality::Shortest { .. }) {
+        let is_shortest = matches!(minimality, Minimality::Shortest { .. });
+        if is_shortest {
             self.with_optional_steps(25, search::without_samples);
         }
         self.with_optional_steps(25, Self::reorder);
         self.with_optional_steps(25, ticks::gather);
+        if is_shortest && self.is_long() && !may_depend_on_samples(&self.scenario, &self.failing) {
+            return minimality;
+        }
+
         // A step may have become needless since single steps were last tried.
         let before = self.failing.len();
         steps::remove_singles(self);
@@ -232,13 +240,36 @@ impl TraceShrinker<'_> {
         })
     }
 
+    /// Returns the minimality of a long trace, if a small search finds a shortest one. Removing each of
+    /// its steps would take quadratic time.
+    fn shorten_by_search(&mut self) -> Option<Minimality> {
+        if !self.is_long() || !edits::are_affordable(self) || !edits::are_cheap(self) {
+            return None;
+        }
+        let mut minimality = None;
+        self.with_optional_steps(10, |it| {
+            minimality = search::if_narrow(it).then(|| search::shorter(it));
+        });
+        let shortest = minimality.filter(|it| matches!(it, Minimality::Shortest { .. }));
+        shortest.inspect(|_| self.stage("search"))
+    }
+
     /// Runs the stages that work on steps. The exhaustive ones are cheap only for a short trace, so
     /// a longer one is edited first.
     fn shorten(&mut self) -> Minimality {
+        if let Some(shortest) = self.shorten_by_search() {
+            return shortest;
+        }
         let original = self.failing.clone();
         edits::remove_rounds(self, &original);
         steps::remove_chunks(self);
         self.stage("steps");
+        if self.failing.len() < original.len()
+            && let Some(shortest) = self.shorten_by_search()
+        {
+            return shortest;
+        }
+
         if !edits::are_affordable(self) {
             return self.shorten_exhaustively();
         }
@@ -266,6 +297,10 @@ impl TraceShrinker<'_> {
 
     pub(super) fn is_short(&self) -> bool {
         self.failing.len() - initial_step_count(&self.failing) <= SHORT_TRACE
+    }
+
+    fn is_long(&self) -> bool {
+        self.failing.len() > LONG_TRACE
     }
 
     /// Replays a trace strictly, and returns its violation if its last step fails in the same way.

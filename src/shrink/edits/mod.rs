@@ -44,7 +44,7 @@ pub(super) fn are_affordable(shrinker: &TraceShrinker<'_>) -> bool {
 }
 
 /// An edited replay checks recovery after every step, which is too slow for a long trace.
-fn are_cheap(shrinker: &TraceShrinker<'_>) -> bool {
+pub(super) fn are_cheap(shrinker: &TraceShrinker<'_>) -> bool {
     are_repeatable(shrinker) && !is_recovery(&shrinker.scenario, &shrinker.violation.invariant)
 }
 
