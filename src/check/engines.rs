@@ -56,6 +56,7 @@ impl Check {
 
         for job in jobs {
             self.run(job, observer)?;
+            tracing::debug!(?job, "done");
             if !self.may_continue(observer) {
                 return Ok(Some(self.conclude(observer)));
             }

@@ -39,7 +39,7 @@ const HIGHEST_MINIMUM: u64 = 1_000;
 const UNLIMITED: u64 = u64::MAX;
 
 /// A piece of work. It does nothing if earlier jobs have made it needless.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Debug)]
 pub(super) enum Job {
     /// Searches on the calling thread. That is enough for a small scenario.
     SearchBriefly { work: u64, may_reduce: bool },
@@ -62,7 +62,7 @@ pub(super) enum Job {
 }
 
 /// The runs of a [`Job::Simulate`].
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Debug)]
 pub(super) enum Runs {
     /// Runs on the calling thread, even after a proof, because they go beyond the bounds.
     First(Quota),
@@ -81,7 +81,7 @@ pub(super) enum Runs {
 }
 
 /// What a search checks.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Properties {
     All,
     /// Those that a reduced search can check, if the search of all is not reduced.
@@ -89,7 +89,7 @@ pub(super) enum Properties {
 }
 
 /// The work of a simulation.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Debug)]
 pub(super) struct Quota {
     pub(super) work: u64,
     /// The work at which the fault phase of a run ends early.

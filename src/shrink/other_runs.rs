@@ -8,9 +8,9 @@ use crate::observer::{Observer, Progress};
 use crate::scenario::audit::KnownViolation;
 use crate::shrink::Effort;
 use crate::shrink::kind::FailureKind;
-use crate::shrink::step_budget::StepBudget;
+use crate::shrink::step_budget::poll_cost;
 use crate::simulate::FailedRun;
-use crate::simulate::campaign::sequel::Sequel;
+use crate::simulate::campaign::sequel::{Sequel, SequelLimits};
 use crate::system::untyped::AnyScenario;
 
 /// The number of failures that are compared.
@@ -29,23 +29,20 @@ pub(crate) fn shortest_other_run(
     observer: &mut dyn Observer,
 ) -> Option<FailedRun> {
     let kind = FailureKind::of(scenario, &first.failure(scenario), known);
-    let mut budget = StepBudget::new(scenario, &kind.invariant, effort, 0);
-    budget.restrict(STEPS);
-    let mut observer = budget.meter(observer);
-    let rounds = effort.runs.min(effort.tries.saturating_sub(*tries));
+    let limits = SequelLimits {
+        rounds: effort.runs.min(effort.tries.saturating_sub(*tries)),
+        polls: STEPS / poll_cost(scenario, &kind.invariant),
+        interrupt: observer.interrupt(Duration::ZERO),
+        threads: observer.threads(),
+    };
 
     let mut failures = Vec::new();
-    // The budget usually ends this, and the failures so far remain.
-    let _ = observer.interrupt(Duration::ZERO).run(|| {
-        let is_wanted = |found: &_| kind.includes(scenario, found);
-        for failure in sequel.rounds_after(scenario, first, &is_wanted).take(rounds as usize) {
-            *tries += 1;
-            failures.extend(failure);
-            let progress = Progress::Shrinking { tries: *tries, steps };
-            if failures.len() == FAILURES || observer.look(&progress).is_some() {
-                break;
-            }
-        }
+    let is_wanted = |found: &_| kind.includes(scenario, found);
+    sequel.run_after(scenario, first, &is_wanted, &limits, &mut |failure| {
+        *tries += 1;
+        failures.extend(failure);
+        let progress = Progress::Shrinking { tries: *tries, steps };
+        failures.len() < FAILURES && observer.look(&progress).is_none()
     });
     failures.into_iter().min_by_key(|failure| failure.trace.len())
 }

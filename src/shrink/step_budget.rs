@@ -25,6 +25,11 @@ const MATCHING_COST: u64 = 2;
 /// The cost of a step in a check of recovery, which stores every state.
 const RECOVERY_COST: u64 = 4;
 
+/// Returns the number of steps that a model's poll stands for.
+pub(super) fn poll_cost(scenario: &AnyScenario, invariant: &str) -> u64 {
+    if is_recovery(scenario, invariant) { RECOVERY_COST } else { 1 }
+}
+
 /// The steps that shrinking may execute.
 pub(super) struct StepBudget {
     spent: Arc<AtomicU64>,
@@ -47,8 +52,7 @@ impl StepBudget {
             Some(states) => costly::step_budget(states, length),
             None => STEPS + STEPS_PER_STEP * length as u64,
         };
-        let poll_cost = if is_recovery(scenario, invariant) { RECOVERY_COST } else { 1 };
-        let poll_cost = (!scenario.runs_programs()).then_some(poll_cost);
+        let poll_cost = (!scenario.runs_programs()).then(|| poll_cost(scenario, invariant));
         StepBudget { spent: Arc::default(), limit, poll_cost }
     }
 

@@ -281,6 +281,7 @@ impl CheckOptions {
         let time = self.time.unwrap_or(DEFAULT_TIME.saturating_mul(request.budget.ceil() as u32));
         let mut observer = TestObserver::with_time_limit(name, time);
         observer.is_default_check = true;
+        observer.threads = request.threads;
         observer.limits.limit_states(request.memory);
         observer
     }

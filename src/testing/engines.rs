@@ -135,6 +135,7 @@ fn run_exploration(
     let mut observer = TestObserver::with_time_limit(&scenario.name, options.time);
     use_this_machine(&mut options.limits.threads, &mut options.limits.bytes);
     observer.limits.limit_states(options.limits.bytes);
+    observer.threads = options.limits.threads;
     let mut explored = options
         .explore(scenario, &mut observer)
         .map_err(|reason| TestError::invalid(&scenario.name, reason))?;
@@ -211,6 +212,7 @@ pub(super) fn run_simulation(
     let threads = if options.threads == 0 { cores() } else { options.threads };
     let campaign = Campaign { threads, plans: options.plans.clone(), ..Campaign::new(runs, seed) };
     let mut observer = TestObserver::with_time_limit(&scenario.name, time_limit);
+    observer.threads = threads;
     if shrink_tries.is_some() {
         observer.shrink_limit = Duration::MAX;
     } else if scenario.runs_programs() {

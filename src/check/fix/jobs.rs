@@ -255,7 +255,6 @@ impl FixRequest<'_> {
         let request = CheckRequest {
             engine: Some(Engine::Simulate),
             only: Some(file.invariant.clone()),
-            threads: std::thread::available_parallelism().map_or(1, usize::from),
             seed,
             runs: Some(self.effort.sample(file)),
             repeats: file.markers().simulation.repeats(),

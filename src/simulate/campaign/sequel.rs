@@ -1,6 +1,14 @@
 //! The runs that a campaign would have made after a failure.
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::thread;
+
+use splitbrain_invariants::interrupt::Interrupt;
+
+use crate::observer::PollBudget;
 use crate::scenario::Failure;
+use crate::simulate::campaign::pool::{Ended, Pool, worker};
 use crate::simulate::campaign::recording::repeat_failure;
 use crate::simulate::campaign::runner::Runner;
 use crate::simulate::campaign::{Campaign, FailedRun};
@@ -14,6 +22,16 @@ pub(crate) struct Sequel {
     sampler: Sampler,
 }
 
+/// How far a campaign is continued.
+pub(crate) struct SequelLimits {
+    pub(crate) rounds: u64,
+    /// The number of polls within which a round must end to count, with all rounds before it.
+    pub(crate) polls: u64,
+    pub(crate) interrupt: Interrupt,
+    /// Affects only the running time.
+    pub(crate) threads: usize,
+}
+
 impl Sequel {
     /// Returns `None` if the user has chosen the runs: a single one, or those of a corpus.
     pub(super) fn of(campaign: &Campaign, sampler: Sampler) -> Option<Sequel> {
@@ -22,21 +40,71 @@ impl Sequel {
         (!is_chosen).then(|| Sequel { campaign: campaign(), sampler })
     }
 
-    /// Executes the rounds after that of `failure`. Yields the failure of each, if it is wanted. Its
-    /// steps are recorded, but not yet replayed.
-    pub(crate) fn rounds_after<'a>(
-        &'a self,
-        scenario: &'a AnyScenario,
+    /// Executes the rounds after that of `failure`. Calls `receive` for each in order, with its
+    /// failure if that is wanted, until it returns `false`. The steps of a failure are recorded, but
+    /// not yet replayed.
+    pub(crate) fn run_after(
+        &self,
+        scenario: &AnyScenario,
         failure: &FailedRun,
-        is_wanted: &'a dyn Fn(&Failure) -> bool,
-    ) -> impl Iterator<Item = Option<FailedRun>> + use<'a> {
-        let runner = Runner::new(scenario, &self.campaign, self.sampler).ok();
-        let (seed, last) = (failure.seed, RunId::of(failure.run).timed());
-        (last.saturating_add(1)..u64::MAX).map_while(move |run| {
-            let runner = runner.as_ref()?;
-            let round = runner.sampled_round(RunKey::decode(seed, self.sampler.run_number(run)));
-            let violation = round.outcome.failure.filter(is_wanted);
-            Some(violation.and_then(|found| repeat_failure(runner, &round.entry, &found)))
-        })
+        is_wanted: &(dyn Fn(&Failure) -> bool + Sync),
+        limits: &SequelLimits,
+        receive: &mut dyn FnMut(Option<FailedRun>) -> bool,
+    ) {
+        let Ok(runner) = Runner::new(scenario, &self.campaign, self.sampler) else { return };
+        let first = RunId::of(failure.run).timed().saturating_add(1);
+        let mut rounds = first..first.saturating_add(limits.rounds);
+        let pool = Pool::new(rounds.clone(), limits.polls);
+        let polls_left = Arc::new(AtomicU64::new(limits.polls));
+
+        let execute = |run| {
+            let key = RunKey::decode(failure.seed, self.sampler.run_number(run));
+            within_polls(&polls_left, pool.interrupt(run, &limits.interrupt), &|| {
+                let round = runner.sampled_round(key);
+                let violation = round.outcome.failure.filter(is_wanted);
+                violation.and_then(|found| repeat_failure(&runner, &round.entry, &found))
+            })
+        };
+        let mut take = |run| {
+            let Ended { round, is_last, work } = pool.receive(run, execute);
+            let left = polls_left.load(Relaxed).saturating_sub(work);
+            polls_left.store(left, Relaxed);
+            !is_last && left > 0 && receive(round)
+        };
+
+        // The first round also makes the pilot runs, so no other may begin beside it.
+        if !rounds.next().is_some_and(&mut take) {
+            return;
+        }
+        thread::scope(|scope| {
+            let help = || while pool.execute_next(execute) {};
+            let spawn = |_| worker().spawn_scoped(scope, help).ok();
+            let helpers = Vec::from_iter((1..limits.threads).map_while(spawn));
+            rounds.all(take);
+            pool.close();
+            // Unlike the end of the scope, this waits until their thread-local state is dropped.
+            helpers.into_iter().for_each(|helper| helper.join().expect("the pool has its panics"));
+        });
     }
+}
+
+/// Executes a round and counts its polls. It is the last if `limits` fire, or if it needs more
+/// polls than the earlier rounds have `left`.
+fn within_polls(
+    left: &Arc<AtomicU64>,
+    limits: Interrupt,
+    round: &dyn Fn() -> Option<FailedRun>,
+) -> Ended<Option<FailedRun>> {
+    let polls = Arc::<AtomicU64>::default();
+    let is_spent = {
+        let (polls, left) = (Arc::clone(&polls), Arc::clone(left));
+        move || polls.load(Relaxed) > left.load(Relaxed)
+    };
+    let limits = Interrupt::when(move || limits.reason().or_else(|| is_spent().then(String::new)));
+    let counter =
+        PollBudget { spent: Arc::clone(&polls), limit: u64::MAX, poll_cost: 1, reason: "" };
+
+    let result = counter.interrupt(limits).run(round);
+    let work = polls.load(Relaxed);
+    Ended { is_last: result.is_err(), round: result.unwrap_or_default(), work }
 }

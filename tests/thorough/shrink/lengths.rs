@@ -1,12 +1,12 @@
 //! Failures that are hard to shrink reach their shortest known length.
 
 use splitbrain::counterexample::FoundBy;
-use splitbrain::engine::NoObserver;
+use splitbrain::engine::{NoObserver, Observer, Progress};
 use splitbrain::report::CounterexampleReport;
 use splitbrain::shrink::{Effort, shrink};
 use splitbrain::simulate::{Campaign, Plan, record};
 use splitbrain::testing::SimulationOptions;
-use splitbrain::{Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, Units, data};
+use splitbrain::{Act, Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, Step, Units, data};
 use test_support::engine::{request, require};
 use test_support::files::read_text;
 
@@ -67,6 +67,38 @@ fn a_campaign_shrinks_another_run_and_a_single_run_stays() {
     assert_eq!(failure(run, 1).1.file, best.file);
 }
 
+/// Gives shrinking this many threads.
+struct Threads(usize);
+
+impl Observer for Threads {
+    fn look(&mut self, _: &Progress<'_>) -> Option<String> {
+        None
+    }
+
+    fn threads(&self) -> usize {
+        self.0
+    }
+}
+
+#[test]
+fn the_other_run_does_not_depend_on_the_threads() {
+    let catalog = crate::catalog();
+    // The first bug has enough other failures. The steps end the search for those of the second.
+    for (model, bug) in [("lock", "release-not-owner"), ("raft", "commit-old-term")] {
+        let model = catalog.model(model).unwrap();
+        let bug = model.bugs().iter().find(|it| it.name == bug).unwrap();
+        let campaign =
+            Campaign { only: Some(bug.invariant.to_string()), ..Campaign::new(20_000, 2) };
+        let request = request(bug.simulated.0, Some(bug.name));
+        let [one, four] = [1, 4].map(|threads| {
+            let effort = Some(Effort::default());
+            let report = model.simulate(&request, &campaign, effort, &mut Threads(threads));
+            serde_json::to_value(report.unwrap().failure.unwrap()).unwrap()
+        });
+        assert_eq!(one, four);
+    }
+}
+
 /// Each node of a ring sends numbered heartbeats to the next.
 #[data(Saved)]
 struct Heartbeats;
@@ -95,7 +127,9 @@ impl Protocol for Heartbeats {
 
     fn on_timeout(&self, counts: &mut Counts, (): (), out: &mut Outbox<Self>) {
         counts.sent += 1;
-        out.send(NodeId::at((out.me().index() + 1) % out.cluster()), counts.sent);
+        if out.cluster() > 1 {
+            out.send(NodeId::at((out.me().index() + 1) % out.cluster()), counts.sent);
+        }
         out.set_timer((), 1.s());
     }
 }
@@ -111,6 +145,19 @@ fn a_counter_that_overflows_keeps_only_its_own_steps() {
     let effort = Effort { tries: 100, ..Effort::default() };
     let shrunk = shrink(&scenario, &steps, "fits", None, effort, &mut NoObserver).unwrap();
     assert_eq!(shrunk.trace.len(), 1_025);
+}
+
+#[test]
+fn a_long_trace_with_few_alternatives_is_searched_instead_of_edited() {
+    let fits = Invariant::<Heartbeats>::node("fits", "Numbers have eight bits.", |_, _, node| {
+        require(node.state.sent < 256, "overflow")
+    });
+    let scenario = Scenario::new("alone", Heartbeats, 1).invariant(fits);
+    let steps = vec![Step::new(NodeId(0), Act::Timeout(())); 256];
+    let shrunk =
+        shrink(&scenario, &steps, "fits", None, Effort::default(), &mut NoObserver).unwrap();
+    assert_eq!((shrunk.trace.len(), shrunk.minimality.in_words()), (256, "shortest"));
+    assert!(shrunk.tries < 1_024, "{} tries in {:?}", shrunk.tries, shrunk.stages);
 }
 
 #[test]
