@@ -33,6 +33,16 @@ pub(super) fn for_each(
         let process = before.split_whitespace().next_back().unwrap_or_default();
         let column = before.chars().count() - process.chars().count() + 1;
         let position = Position { line: index + 1, column };
+        if process.starts_with('[')
+            && line.trim_end().ends_with(']')
+            && before.trim_start() == process
+        {
+            let example = "{:process 0, :type :invoke, :f :write, :value 1}";
+            return err_at!(
+                position,
+                "expected a map, found a vector; write each event as {example}"
+            );
+        }
         let shift = |error: ParseError| error.shifted(index, line[..kind.end].chars().count());
         let parse =
             |text: &str| Reader::new(text).value().map(|value| value.map(|(_, value)| value));

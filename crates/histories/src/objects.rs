@@ -10,7 +10,7 @@ pub(crate) mod online;
 mod report;
 
 use super::ParseError;
-use super::calls::Call;
+use super::calls::{Call, KeyFormat, key_format};
 use super::datum::Datum;
 use super::function::Function;
 use super::record::{Record, Records, Type};
@@ -145,13 +145,8 @@ impl Object {
         match candidates.as_slice() {
             [Object::Register] if has_versions(&records.records) => Ok(Object::VersionedRegister),
             [one] => Ok(*one),
-            // Both have `add`, but a read of a set returns a set, or a list in JSON.
-            [Object::Counter, Object::Set] => {
-                let is_collection = |value: &Datum| matches!(value, Datum::Set(_) | Datum::List(_));
-                let is_set =
-                    records.records.iter().any(|one| one.value.as_ref().is_some_and(is_collection));
-                Ok(if is_set { Object::Set } else { Object::Counter })
-            }
+            [Object::Counter, Object::Set] if is_set(&records.records) => Ok(Object::Set),
+            [Object::Counter, Object::Set] => Ok(Object::Counter),
             _ if records.records.is_empty() => Err(ParseError::in_file(match records.skipped {
                 0 => {
                     "there is no operation in it; expected events with a process, a type, an f and \
@@ -168,6 +163,17 @@ impl Object {
             )),
         }
     }
+}
+
+/// Returns whether adds and reads are those of a set, and not of a counter. A read of a set returns a
+/// set, or a list in JSON. But a list may also pair a counter's key with its value.
+fn is_set(records: &[Record]) -> bool {
+    let has_keys = key_format(records, None).is_ok_and(|keys| keys == KeyFormat::Tuples);
+    let mut values = records.iter().filter_map(|record| record.value.as_ref());
+    values.any(|value| match value.pair() {
+        Some((_, value)) if has_keys => !matches!(value, Datum::Int(_) | Datum::Nil),
+        _ => matches!(value, Datum::Set(_) | Datum::List(_)),
+    })
 }
 
 /// Returns whether every invocation has the form `[nil value]`, possibly after a key. The nil

@@ -4,10 +4,11 @@ use std::borrow::Cow;
 use std::mem::discriminant;
 
 use super::cause::likely_cause;
+use super::kinds::reads_nil;
 use super::report::{Answers, HistoryReport, HistoryVerdict, check_and_count};
 use super::{Object, has_keys_before_versions};
 use crate::ParseError;
-use crate::calls::{Call, Calls, Completion};
+use crate::calls::{Call, Calls};
 use crate::datum::Datum;
 use crate::function::Function;
 use crate::intervals::OkUsage;
@@ -178,8 +179,17 @@ fn check_as(
         *text = Cow::Borrowed("");
     }
     let object = if object == Object::Register && calls.keyed { Object::KeyValue } else { object };
-    let initial = options.initial.as_ref();
+    let mut initial = options.initial.as_ref();
     let nil_is_unknown = options.nil_is_unknown;
+    let has_default_counter = object == Object::Counter && initial.is_none() && !nil_is_unknown;
+    if has_default_counter && calls.calls.iter().any(reads_nil) {
+        initial = Some(&Datum::Nil);
+        notes.push(
+            "a read returns nil, so a counter is nil until its first update; if such a read has \
+             failed: --nil-is-unknown"
+                .to_string(),
+        );
+    }
     let (report, answers) =
         check_and_count(object, &calls, initial, nil_is_unknown, should_continue)?;
     notes.extend(unanswered.filter(|_| report.told == HistoryVerdict::Holds));
@@ -211,7 +221,7 @@ fn check_as(
 /// Returns whether a read returns nil, or a write or a cas has nil as an argument.
 fn uses_nil(call: &Call) -> bool {
     match call.function {
-        Function::Read => call.outcome == Completion::Ok(Some(Datum::Nil)),
+        Function::Read => reads_nil(call),
         Function::Cas if call.value.pair().is_some_and(|(old, _)| *old == Datum::Nil) => true,
         _ => writes(call, &Datum::Nil),
     }

@@ -8,8 +8,8 @@ use super::Object;
 use super::collections::{Collections, Entry};
 use super::direct::decide;
 use super::kinds::{
-    Atom, Atoms, Banks, Counters, Documents, Guard, Guarded, Kind, Locks, Mutexes, Queues, Sets,
-    Stores, UnorderedQueues, VersionedRegisters,
+    Atom, Atoms, Banks, Counters, Documents, Guard, Guarded, Kind, Locks, Mutexes, NilCounters,
+    Queues, Sets, Stores, UnorderedQueues, VersionedRegisters,
 };
 use crate::calls::{Call, Calls, Completion};
 use crate::datum::Datum;
@@ -203,14 +203,25 @@ pub(super) fn check_and_count(
             let banks = Banks::new(initial, &mut atoms)?;
             check_kind(object, &banks, atoms, calls, should_continue)
         }
-        (Object::Counter, None) => {
-            check_kind(object, &Counters { initial: 0 }, atoms, calls, should_continue)
-        }
-        (Object::Counter, Some(Datum::Int(initial))) => {
-            check_kind(object, &Counters { initial: *initial }, atoms, calls, should_continue)
+        (Object::Counter, None) => check_kind(
+            object,
+            &Counters { initial: 0, nil_is_unknown },
+            atoms,
+            calls,
+            should_continue,
+        ),
+        (Object::Counter, Some(Datum::Int(initial))) => check_kind(
+            object,
+            &Counters { initial: *initial, nil_is_unknown },
+            atoms,
+            calls,
+            should_continue,
+        ),
+        (Object::Counter, Some(Datum::Nil)) => {
+            check_kind(object, &NilCounters { nil_is_unknown }, atoms, calls, should_continue)
         }
         (Object::Counter, Some(other)) => Err(ParseError::in_file(format!(
-            "a counter needs an integer as --initial, found {other}"
+            "a counter needs an integer or nil as --initial, found {other}"
         ))),
         (_, Some(_)) => Err(ParseError::in_file(format!(
             "a {} begins free or empty; --initial is for registers, key-value stores, counters and \

@@ -1,5 +1,6 @@
 //! Guesses about the format of a history must not hide a violation or invent one.
 
+use splitbrain_histories::Datum;
 use splitbrain_histories::objects::{Options, check};
 use test_support::golden::{pin, pin_lines};
 
@@ -50,6 +51,64 @@ fn written_zero_is_only_an_alternative_interpretation() {
         {"ClientId":0,"Input":{"Op":"get"},"Call":5,"Output":{"Value":0},"Return":6}"#;
     assert_result(deleted, "violated", r#""found": false"#);
     assert_result(&deleted.replace(r#"{"Value":0}"#, r#"{"Value":0,"Found":false}"#), "holds", "");
+}
+
+/// Returns a history of operations that do not overlap: each with its argument and its result.
+fn sequential(operations: &[(&str, &str, &str)]) -> String {
+    let events = operations.iter().map(|(f, argument, result)| {
+        let event =
+            |kind, value| format!("{{:type :{kind}, :process 0, :f :{f}, :value {value}}}\n");
+        event("invoke", argument) + &event("ok", result)
+    });
+    events.collect()
+}
+
+#[test]
+fn adds_with_keys_are_those_of_counters_or_of_sets() {
+    for (added, read, expected) in [
+        ("5", "5", "holds"),
+        ("5", "10", "violated"),
+        ("5", "nil", "violated"),
+        ("5", "[5]", "holds"),
+        ("5", "#{}", "violated"),
+        (":a", "#{:a}", "holds"),
+    ] {
+        let (added, read) = (format!("[0 {added}]"), format!("[0 {read}]"));
+        assert_result(
+            &sequential(&[("add", &added, &added), ("read", "[0 nil]", &read)]),
+            expected,
+            "",
+        );
+    }
+    assert_result(
+        &sequential(&[("add", "[0 5]", "[0 5]"), ("read", "nil", "[[0 5]]")]),
+        "holds",
+        "",
+    );
+}
+
+#[test]
+fn a_counter_is_nil_only_before_its_first_update() {
+    let (add, read) = (|amount| ("add", amount, amount), |total| ("read", "nil", total));
+    let late = sequential(&[add("2"), add("-2"), read("0"), read("nil")]);
+    assert_result(&sequential(&[read("nil"), add("2"), read("2")]), "holds", "--nil-is-unknown");
+    assert_result(&sequential(&[read("nil"), add("2"), read("3")]), "violated", "");
+    assert_result(&sequential(&[read("nil"), read("0"), add("2")]), "violated", "");
+    assert_result(&sequential(&[add("0"), read("nil")]), "violated", "");
+    assert_result(&late, "violated", "--nil-is-unknown");
+
+    let mut options = Options::default();
+    options.nil_is_unknown = true;
+    assert_eq!(verdict(&checked(&late, &options)), "holds");
+    options.initial = Some(Datum::Nil);
+    assert_eq!(verdict(&checked(&late, &options)), "holds");
+    assert_eq!(verdict(&checked(&sequential(&[read("0"), add("2")]), &options)), "violated");
+}
+
+#[test]
+fn events_that_are_vectors_are_not_called_cut_off() {
+    assert_rejected("[0 :invoke :write 1]\n[0 :ok :write 1]");
+    assert_rejected("[[0 :invoke :write 1]\n [0 :ok :write 1]]");
 }
 
 #[test]

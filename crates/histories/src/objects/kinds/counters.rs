@@ -1,6 +1,6 @@
 //! Counters.
 
-use splitbrain_invariants::{Keyed, Sum, SumOperation};
+use splitbrain_invariants::{Keyed, Specification, Sum, SumOperation};
 
 use super::{
     Atom, Atoms, Kind, Output, Parsed, Request, check_not_refused, found, number, required_value,
@@ -13,6 +13,8 @@ use crate::objects::{Object, unknown_operation};
 /// Numbers that are added to.
 pub(in crate::objects) struct Counters {
     pub(in crate::objects) initial: i64,
+    /// Whether a read of nil carries no information.
+    pub(in crate::objects) nil_is_unknown: bool,
 }
 
 impl Kind for Counters {
@@ -23,30 +25,12 @@ impl Kind for Counters {
     }
 
     fn parse_request(&self, call: &Call, key: Atom, _atoms: &mut Atoms) -> Parsed<Request<Self>> {
-        let amount = |call: &Call| match &call.value {
-            Datum::Nil => Ok(1),
-            value => number(call, value),
-        };
-        let delta = match call.function {
-            Function::Read => return Ok(Request::new((key, SumOperation::Read), "read")),
-            Function::Add => number(call, required_value(call, "how much to add")?)?,
-            Function::Increment => amount(call)?,
-            Function::Decrement => amount(call)?.wrapping_neg(),
-            _ => return Err(unknown_operation(Object::Counter, call)),
-        };
-        Ok(Request::new((key, SumOperation::Add(delta)), format!("add {delta}")))
+        let (operation, text) = parse_operation(call)?;
+        Ok(Request::new((key, operation), text))
     }
 
     fn parse_response(&self, call: &Call, _atoms: &mut Atoms) -> Parsed<Option<Output<Self>>> {
-        if call.function != Function::Read {
-            check_not_refused(call)?;
-            return Ok(None);
-        }
-        let Some(Datum::Int(total)) = call.response() else {
-            let expected = "a read of a counter needs a whole number as its value";
-            return Err(call.response_error(format!("{expected}, found {}", found(call))));
-        };
-        Ok(Some(*total))
+        if self.nil_is_unknown && reads_nil(call) { Ok(None) } else { parse_total(call) }
     }
 
     fn format_state(&self, state: &Self::Spec, key: Atom, _atoms: &Atoms) -> String {
@@ -56,4 +40,92 @@ impl Kind for Counters {
     fn format_output(&self, output: &i64, _atoms: &Atoms) -> String {
         output.to_string()
     }
+}
+
+/// Counters that are nil until something is added to them, even 0.
+pub(in crate::objects) struct NilCounters {
+    /// Whether a read of nil carries no information.
+    pub(in crate::objects) nil_is_unknown: bool,
+}
+
+/// The total of such a counter.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+pub(in crate::objects) struct OptionalSum(Option<i64>);
+
+impl Specification for OptionalSum {
+    type Operation = SumOperation;
+    type Output = Option<i64>;
+
+    fn apply(&mut self, operation: &SumOperation) -> Option<i64> {
+        if *operation != SumOperation::Read {
+            self.0 = Some(Sum::new(self.0.unwrap_or(0)).apply(operation));
+        }
+        self.0
+    }
+
+    fn reads_only(operation: &SumOperation) -> bool {
+        *operation == SumOperation::Read
+    }
+}
+
+impl Kind for NilCounters {
+    type Spec = Keyed<Atom, OptionalSum>;
+
+    fn initial(&self, _key: Atom) -> Self::Spec {
+        Keyed::new(OptionalSum(None))
+    }
+
+    fn parse_request(&self, call: &Call, key: Atom, _atoms: &mut Atoms) -> Parsed<Request<Self>> {
+        let (operation, text) = parse_operation(call)?;
+        Ok(Request::new((key, operation), text))
+    }
+
+    fn parse_response(&self, call: &Call, _atoms: &mut Atoms) -> Parsed<Option<Output<Self>>> {
+        if reads_nil(call) {
+            return Ok((!self.nil_is_unknown).then_some(None));
+        }
+        Ok(parse_total(call)?.map(Some))
+    }
+
+    fn format_state(&self, state: &Self::Spec, key: Atom, atoms: &Atoms) -> String {
+        self.format_output(&state.object(&key).0, atoms)
+    }
+
+    fn format_output(&self, output: &Option<i64>, _atoms: &Atoms) -> String {
+        output.map_or_else(|| "nil".to_string(), |total| total.to_string())
+    }
+}
+
+/// Returns whether `call` is a read that has returned nil.
+pub(in crate::objects) fn reads_nil(call: &Call) -> bool {
+    call.function == Function::Read && call.response() == Some(&Datum::Nil)
+}
+
+/// Returns the operation of an invocation, and its description.
+fn parse_operation(call: &Call) -> Parsed<(SumOperation, String)> {
+    let amount = |call: &Call| match &call.value {
+        Datum::Nil => Ok(1),
+        value => number(call, value),
+    };
+    let delta = match call.function {
+        Function::Read => return Ok((SumOperation::Read, "read".to_string())),
+        Function::Add => number(call, required_value(call, "how much to add")?)?,
+        Function::Increment => amount(call)?,
+        Function::Decrement => amount(call)?.wrapping_neg(),
+        _ => return Err(unknown_operation(Object::Counter, call)),
+    };
+    Ok((SumOperation::Add(delta), format!("add {delta}")))
+}
+
+/// Returns the total that a read has returned, or `None` for an update.
+fn parse_total(call: &Call) -> Parsed<Option<i64>> {
+    if call.function != Function::Read {
+        check_not_refused(call)?;
+        return Ok(None);
+    }
+    let Some(Datum::Int(total)) = call.response() else {
+        let expected = "a read of a counter needs a whole number as its value";
+        return Err(call.response_error(format!("{expected}, found {}", found(call))));
+    };
+    Ok(Some(*total))
 }

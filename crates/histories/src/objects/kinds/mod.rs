@@ -20,7 +20,7 @@ use crate::datum::Datum;
 use crate::function::Function;
 
 pub(super) use banks::Banks;
-pub(super) use counters::Counters;
+pub(super) use counters::{Counters, NilCounters, reads_nil};
 pub(super) use documents::Documents;
 pub(super) use guarded::{Guard, Guarded};
 pub(super) use locks::{Locks, Mutexes};

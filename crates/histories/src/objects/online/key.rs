@@ -123,7 +123,8 @@ impl KeyHistory {
             }
             Object::Counter => {
                 let initial = if let Some(Datum::Int(initial)) = initial { *initial } else { 0 };
-                Sequence::boxed(object, Counters { initial }, atoms, Some(sums::counter))
+                let counters = Counters { initial, nil_is_unknown: false };
+                Sequence::boxed(object, counters, atoms, Some(sums::counter))
             }
             Object::Set => Sequence::boxed(object, Sets, atoms, Some(batches::set)),
             Object::Bank => Sequence::boxed(object, Banks::new(initial, &mut atoms)?, atoms, None),
