@@ -217,8 +217,8 @@ fn view_changes(
         lines.push(format!("{ROLE}: {old}{ARROW}{new}"));
     }
 
-    let mut old_values = before.values();
-    for ViewValue { name, value, is_shown } in after.values() {
+    let mut old_values = before.values_beside(after);
+    for ViewValue { name, value, is_shown } in after.values_beside(before) {
         match old_values.iter().position(|old| old.name == name) {
             Some(at) => {
                 lines.extend(field_changes(&name, &old_values.remove(at).value, &value, width))

@@ -281,6 +281,8 @@ pub(crate) struct Renderer<'a> {
     /// The printed state of each node since its last change, if it has changed.
     states: Vec<Option<Arc<ParsedDebug>>>,
     cache: Option<&'a ParseCache>,
+    /// The view of each node after its last step, with the first entry of its logs.
+    latest_views: Vec<Option<(u64, StateView)>>,
     /// The [first entry](Wording::first_entry) of each node.
     pub(crate) first_entries: Vec<u64>,
 }
@@ -302,6 +304,7 @@ impl<'a> Renderer<'a> {
             remarks: Vec::new(),
             states: (0..scenario.nodes).map(|_| None).collect(),
             cache: None,
+            latest_views: vec![None; scenario.nodes],
             first_entries: Vec::new(),
             value_width: TRACE_WIDTH,
             resets: Vec::new(),
@@ -512,12 +515,16 @@ impl<'a> Renderer<'a> {
     ) {
         let Renderer { scenario, wording, .. } = *self;
         let at = rendered.node;
-        let old = wording.view_from(scenario, at, before, first_entry);
-        let new = wording.view_from(scenario, at, &self.state.world.nodes[at], first_entry);
+        let after = &self.state.world.nodes[at];
+        let old = match self.latest_views[at].take() {
+            Some((start, view)) if start == first_entry => Some(view),
+            _ => wording.view_from(scenario, at, before, first_entry),
+        };
+        let new = wording.view_from(scenario, at, after, first_entry);
         let values = StepValues {
             act: &displayed_act(scenario, &step.act),
             views: old.as_ref().zip(new.as_ref()),
-            nodes: (before, &self.state.world.nodes[at]),
+            nodes: (before, after),
             sends: &out.sends,
             // A handler that panics emits nothing.
             events: &out.events[..rendered.events.len()],
@@ -532,7 +539,8 @@ impl<'a> Renderer<'a> {
             name_clients(scenario, &mut in_full);
             in_full
         });
-        self.views.after.push(new.map(|view| Arc::new(view.into_card(&|value| value))));
+        self.views.after.push(new.clone().map(|view| Arc::new(view.into_card(&|value| value))));
+        self.latest_views[at] = new.map(|view| (first_entry, view));
     }
 
     /// Returns the number of the step that sent the message of `step`, and notes there if the step

@@ -6,6 +6,7 @@ use crate::explain::notation::Notation;
 use crate::explain::rendered::{Ending, RenderedStep, RenderedTrace, StepKind};
 use crate::util::changes::split_change;
 use crate::util::shape::{Shape, folded};
+use crate::util::words::escape_controls;
 
 /// The page width. Only large clusters exceed it.
 const PAGE_WIDTH: usize = 100;
@@ -57,7 +58,7 @@ pub(super) struct TextRow(Vec<(char, Style)>);
 
 impl TextRow {
     pub(super) fn put(&mut self, column: usize, text: &str, style: Style) {
-        for (at, character) in (column..).zip(text.chars()) {
+        for (at, character) in (column..).zip(escape_controls(text).chars()) {
             if at >= self.0.len() {
                 self.0.resize(at + 1, (' ', Style::Plain));
             }

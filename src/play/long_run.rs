@@ -160,7 +160,7 @@ impl Play {
             Card::new(
                 &self.unmonitored,
                 node,
-                self.cache.printouts.parse(&node.state).shape.clone(),
+                self.cache.printouts.parse(&node.state).shape().clone(),
             )
         });
         cards.collect()

@@ -2,6 +2,7 @@
 
 use super::long_run::WindowStart;
 use super::{Card, Effect, Play, StateView, WORDING};
+use crate::explain::described::Wording;
 use crate::explain::renderer::Renderer;
 use crate::explain::{RenderedStep, Sent};
 use crate::protocol::asides::{self, Aside};
@@ -81,9 +82,9 @@ impl<'a> PlayPosition<'a> {
             let no_fields = Shape::Struct { name: String::new(), fields: Vec::new() };
             return Card::new(&play.unmonitored, &self.state.world.nodes[node], no_fields);
         }
-        let state = &self.renderer.printout(node).shape;
+        let state = self.renderer.printout(node);
         let state = match self.detail {
-            Detail::Everything => state.clone(),
+            Detail::Everything => state.shape().clone(),
             Detail::Abridged | Detail::Steps => state.abridged(MAX_ITEMS),
         };
         Card::new(&play.unmonitored, &self.state.world.nodes[node], state)
@@ -93,7 +94,11 @@ impl<'a> PlayPosition<'a> {
         let (protocol, me) = (&play.scenario.protocol, NodeId::at(node));
         let node = &self.state.world.nodes[node];
         let mut view = StateView::of(me, node.clock, None);
-        let mut described = view.clone().starting_at(self.renderer.first_entries[me.index()]);
+        let first_entry = match self.detail {
+            Detail::Steps => Wording::Abridged.first_entry(&play.scenario, me.index(), node),
+            Detail::Everything | Detail::Abridged => self.renderer.first_entries[me.index()],
+        };
+        let mut described = view.clone().starting_at(first_entry);
         // A failing test saves this page, and must still report its violation.
         match try_user_code(|| protocol.describe_state(&node.state, &mut described))
             .map(|()| described.into_description())

@@ -1,6 +1,7 @@
 //! What the `play` page and traces show of a node's state.
 
 use std::fmt::Debug;
+use std::sync::Arc;
 
 use serde::Serialize;
 
@@ -103,7 +104,7 @@ pub struct LogView {
     omitted: usize,
     /// Those entries, which a trace needs to tell what has changed.
     #[serde(skip)]
-    earlier: Vec<LogEntry>,
+    earlier: Arc<Vec<LogEntry>>,
     commit: Option<u64>,
     snapshot: u64,
     /// Whether every entry is committed.
@@ -222,7 +223,7 @@ impl StateView {
     pub(crate) fn into_card(mut self, rename: &dyn Fn(String) -> String) -> StateView {
         self.pinned.clear();
         self.fields.retain(|(name, _)| !self.empty.contains(name));
-        self.logs.iter_mut().for_each(|log| log.earlier = Vec::new());
+        self.logs.iter_mut().for_each(|log| log.earlier = Arc::default());
         let entries = self.logs.iter_mut().flat_map(|log| &mut log.entries);
         let fields = self.fields.iter_mut().map(|(_, value)| value);
         for value in entries.map(|entry| &mut entry.content).chain(fields) {
@@ -250,6 +251,12 @@ impl StateView {
 
     /// Returns the fields and the logs with their marks, in the order in which they were added.
     pub(crate) fn values(&self) -> Vec<ViewValue> {
+        self.values_beside(&StateView::default())
+    }
+
+    /// Like [`values`](Self::values), but without the earliest entries of a log, as far as `other` has
+    /// them too.
+    pub(crate) fn values_beside(&self, other: &StateView) -> Vec<ViewValue> {
         let mut values = Vec::new();
         for (name, value) in &self.fields {
             let (value, is_shown) = (Shape::parse(value), !self.empty.contains(name));
@@ -261,8 +268,11 @@ impl StateView {
                 let value = Shape::Atom(index.to_string());
                 ViewValue { name: format!("{prefix}{mark}"), value, is_shown }
             };
+            let same = other.logs.iter().find(|it| it.name == log.name).map_or(0, |other| {
+                log.earlier.iter().zip(&*other.earlier).take_while(|(one, two)| one == two).count()
+            });
             let entries =
-                ViewValue { name: log.name.clone(), value: log.to_shape(), is_shown: true };
+                ViewValue { name: log.name.clone(), value: log.to_shape(same), is_shown: true };
             let mut parts = vec![mark("snapshot", log.snapshot, log.snapshot > 0), entries];
             let is_used = !log.entries.is_empty();
             parts.extend(log.commit.map(|index| mark("commit", index, is_used || index > 0)));
@@ -324,9 +334,9 @@ impl LogView {
         self
     }
 
-    /// Returns all entries as a map from their indexes.
-    fn to_shape(&self) -> Shape {
-        let mut entries = Vec::from_iter(self.earlier.iter().chain(&self.entries));
+    /// Returns the entries after the `skipped` ones, as a map from their indexes.
+    fn to_shape(&self, skipped: usize) -> Shape {
+        let mut entries = Vec::from_iter(self.earlier[skipped..].iter().chain(&self.entries));
         entries.shared_sort_by_key(|entry| entry.index);
         let entries = entries.into_iter().map(|LogEntry { index, term, content }| {
             let content = Shape::parse_simplified(content);
@@ -343,7 +353,7 @@ impl LogView {
         let position = self.entries.partition_point(|other| other.index <= entry.index);
         self.entries.insert(position, entry);
         if self.entries.len() > MAX_ENTRIES {
-            self.earlier.push(self.entries.remove(0));
+            Arc::make_mut(&mut self.earlier).push(self.entries.remove(0));
             self.omitted += 1;
         }
     }

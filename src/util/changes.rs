@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 use std::fmt::Debug;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use crate::util::shape::{Shape, folded};
 
@@ -59,24 +59,24 @@ pub(crate) fn field_changes(
     width: usize,
 ) -> Vec<String> {
     let mut diff = Changes { lines: Vec::new(), width };
-    let replacement = format_replacement(before, after, width);
+    let whole = format!("{before}{ARROW}{after}");
     let max = match (before, after) {
         // A change for each index would be no shorter.
         (Shape::List(old), Shape::List(new)) if old.len() == new.len() => 2 * MAX_REPLACEMENT_WIDTH,
         _ => MAX_REPLACEMENT_WIDTH,
     };
-    if before != after && replacement.chars().count() <= max {
-        record(name, &replacement, &mut diff);
+    if before != after && whole.chars().count() <= max {
+        record(name, &format_replacement(before, after, width), &mut diff);
     } else {
         compare(name, before, after, &mut diff);
     }
     diff.lines
 }
 
-/// The `Debug` output of a value, parsed once for all comparisons.
+/// The `Debug` output of a value, which is parsed at most once.
 pub(crate) struct ParsedDebug {
     text: String,
-    pub(crate) shape: Shape,
+    shape: OnceLock<Shape>,
 }
 
 /// A cache of the most recently used printouts. Parsing takes much longer than printing.
@@ -93,9 +93,8 @@ impl ParseCache {
             .iter()
             .position(|parsed| parsed.text == text)
             .and_then(|index| recent.remove(index));
-        let parsed = cached.unwrap_or_else(|| {
-            Arc::new(ParsedDebug { shape: Shape::parse_simplified(&text), text })
-        });
+        let parsed =
+            cached.unwrap_or_else(|| Arc::new(ParsedDebug { text, shape: OnceLock::new() }));
         recent.truncate(Self::CAPACITY - 1);
         recent.push_front(Arc::clone(&parsed));
         parsed
@@ -104,8 +103,16 @@ impl ParseCache {
 
 impl ParsedDebug {
     pub(crate) fn new(value: &impl Debug) -> Self {
-        let text = format!("{value:?}");
-        ParsedDebug { shape: Shape::parse_simplified(&text), text }
+        ParsedDebug { text: format!("{value:?}"), shape: OnceLock::new() }
+    }
+
+    pub(crate) fn shape(&self) -> &Shape {
+        self.shape.get_or_init(|| Shape::parse_simplified(&self.text))
+    }
+
+    /// Returns the shape, with only the last `max` items of each collection.
+    pub(crate) fn abridged(&self, max: usize) -> Shape {
+        Shape::parse_abridged(&self.text, max)
     }
 
     /// Returns the differences, one per line: `term: 1 → 2`, `log: + [(1, x)]`.
@@ -115,7 +122,10 @@ impl ParsedDebug {
             return Vec::new();
         }
         let mut diff = Changes { lines: Vec::new(), width };
-        compare("", &self.shape, &after.shape, &mut diff);
+        match Shape::parse_differences(&self.text, &after.text) {
+            Some([old, new]) => compare("", &old, &new, &mut diff),
+            None => compare("", self.shape(), after.shape(), &mut diff),
+        }
         if diff.lines.is_empty() {
             // The texts differ only in something that parsing discards, such as spaces.
             let (before, after) = (folded(&self.text, width), folded(&after.text, width));
@@ -260,11 +270,68 @@ mod tests {
     use super::*;
 
     fn changes(before: &str, after: &str) -> Vec<String> {
-        let parsed = |text: &str| ParsedDebug {
-            text: text.to_string(),
-            shape: Shape::parse_simplified(text),
-        };
+        let parsed = |text: &str| ParsedDebug::new(&format_args!("{text}"));
         parsed(before).changes_within(&parsed(after), TRACE_WIDTH)
+    }
+
+    /// Returns a long value with `items` in each kind of collection, at several depths.
+    fn long_values(items: &[usize]) -> Vec<String> {
+        let each = |text: fn(usize, usize) -> String| {
+            let texts = items.iter().enumerate().map(|(index, item)| text(index, *item));
+            Vec::from_iter(texts).join(", ")
+        };
+        let list = each(|_, item| format!("E {{ term: Term({item}), of: [n0] }}"));
+        let map = each(|index, item| format!("{index}: ({item}, \"a, b]\")"));
+        let (len, first) = (items.len(), items[0]);
+        let log = format!("S {{ term: Term({len}), log: Log([{list}]), map: {{{map}}}, .. }}");
+        vec![
+            format!("Server({log})"),
+            format!("{{n0: {log}, n1: [{list}]}}"),
+            format!("[{{{list}}}, {first}]"),
+            format!("({first}, [[{list}]])"),
+            format!("Role{first} {{ log: [{list}] }}"),
+        ]
+    }
+
+    #[test]
+    fn parsing_only_parts_of_a_long_value_gives_the_same_results() {
+        let all = Vec::from_iter(1..40);
+        let with = |at: usize, removed: usize, added: &[usize]| {
+            [&all[..at], added, &all[at + removed..]].concat()
+        };
+        let mut versions = vec![vec![1], Vec::from_iter(all.iter().rev().copied())];
+        for at in [0, 17, 36] {
+            let edits =
+                [(1, &[][..]), (0, &[99]), (1, &[99]), (3, &[97, all[at + 1], 99]), (3, &[98])];
+            versions.extend(edits.map(|(removed, added)| with(at, removed, added)));
+        }
+
+        for version in versions {
+            for (one, other) in long_values(&all).iter().zip(&long_values(&version)) {
+                let whole = [one, other].map(|text| Shape::parse_simplified(text));
+                assert_eq!(Shape::parse_abridged(other, 3), whole[1].abridged(3), "{other}");
+                for (old, new) in [(0, 1), (1, 0)] {
+                    let mut expected = Changes { lines: Vec::new(), width: TRACE_WIDTH };
+                    compare("", &whole[old], &whole[new], &mut expected);
+                    let texts = [one, other];
+                    assert_eq!(changes(texts[old], texts[new]), expected.lines, "{one}\n{other}");
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn the_common_items_of_long_values_are_not_parsed() {
+        let [old, new] = [999, 1_000].map(|len| long_values(&Vec::from_iter(0..len)).remove(0));
+        for shape in Shape::parse_differences(&old, &new).expect("they are long") {
+            assert!(shape.to_string().matches("term").count() <= 2, "{shape}");
+        }
+    }
+
+    #[test]
+    fn a_field_that_is_too_long_to_show_has_its_differences() {
+        let [old, new] = [40, 41].map(|len| Shape::parse(&format!("{:?}", Vec::from_iter(0..len))));
+        assert_eq!(field_changes("log", &old, &new, TRACE_WIDTH), ["log: + [40]"]);
     }
 
     #[test]

@@ -3,6 +3,8 @@
 //! States and messages are only known to implement `Debug`, so that text is all there is to compare
 //! and shorten. Parsing never fails: anything that does not look like derived output is an atom.
 
+mod partial;
+
 use std::fmt;
 
 /// The limit on nesting in everything that is read: logs, generated tests and `Debug` output. The
@@ -240,6 +242,13 @@ struct TextRange {
     delims: (usize, usize),
 }
 
+/// A bracketed list, and the name before it.
+struct Items<'a> {
+    name: &'a str,
+    bracket: u8,
+    parts: Vec<TextRange>,
+}
+
 impl<'a> Scanner<'a> {
     /// Returns `None` if brackets or quotes are unbalanced.
     fn new(text: &'a str) -> Option<Self> {
@@ -305,12 +314,14 @@ impl<'a> Scanner<'a> {
     }
 
     fn parse(&self, part: TextRange, depth: usize) -> Shape {
-        let parsed = if depth < MAX_DEPTH { self.composite(part, depth) } else { None };
+        let items = if depth < MAX_DEPTH { self.items(part) } else { None };
+        let parsed =
+            items.and_then(|it| self.assemble(&it, &|_, part| self.parse(part, depth + 1)));
         parsed.unwrap_or_else(|| Shape::Atom(self.text(part).to_string()))
     }
 
-    /// Parses `part` if it consists of an optional name and one bracketed list.
-    fn composite(&self, part: TextRange, depth: usize) -> Option<Shape> {
+    /// Splits `part` if it consists of an optional name and one bracketed list.
+    fn items(&self, part: TextRange) -> Option<Items<'a>> {
         let (open_index, open) =
             self.outermost(part).find(|(_, delim)| b"([{".contains(&delim.byte))?;
         let close = self.delims[open.close].offset;
@@ -319,32 +330,41 @@ impl<'a> Scanner<'a> {
             return None;
         }
         let parts = self.split(self.part(open.offset + 1, close, (open_index + 1, open.close)));
-        let parse = |part: TextRange| self.parse(part, depth + 1);
-        let all = |parts: Vec<TextRange>| parts.into_iter().map(parse).collect();
+        Some(Items { name, bracket: open.byte, parts })
+    }
+
+    /// Builds the shape of `items`. `parse` gets each item, key and value, with the index of its item.
+    fn assemble(
+        &self,
+        Items { name, bracket, parts }: &Items<'_>,
+        parse: &dyn Fn(usize, TextRange) -> Shape,
+    ) -> Option<Shape> {
+        let numbered = || parts.iter().copied().enumerate();
+        let all = || numbered().map(|(index, part)| parse(index, part)).collect();
         let name = name.to_string();
-        match open.byte {
-            b'(' => Some(Shape::Tuple { name, items: all(parts) }),
-            b'[' if name.is_empty() => Some(Shape::List(all(parts))),
+        match bracket {
+            b'(' => Some(Shape::Tuple { name, items: all() }),
+            b'[' if name.is_empty() => Some(Shape::List(all())),
             b'{' if name.is_empty() => {
                 let pairs: Option<Vec<_>> = parts.iter().map(|part| self.pair(*part)).collect();
+                let entry = |(index, (key, value))| (parse(index, key), parse(index, value));
                 Some(match pairs {
-                    Some(pairs) if !pairs.is_empty() => Shape::Map(
-                        pairs.into_iter().map(|(key, value)| (parse(key), parse(value))).collect(),
-                    ),
-                    _ => Shape::Set(all(parts)),
+                    Some(pairs) if !pairs.is_empty() => {
+                        Shape::Map(pairs.into_iter().enumerate().map(entry).collect())
+                    }
+                    _ => Shape::Set(all()),
                 })
             }
             b'{' => {
-                let field = |part: TextRange| match self.text(part) {
+                let field = |(index, part)| match self.text(part) {
                     ".." => Some(("..".to_string(), Shape::Atom("..".to_string()))),
                     _ => {
                         let (field, value) = self.pair(part)?;
                         let field = self.text(field);
-                        is_name(field).then(|| (field.to_string(), parse(value)))
+                        is_name(field).then(|| (field.to_string(), parse(index, value)))
                     }
                 };
-                let fields = parts.into_iter().map(field).collect::<Option<_>>()?;
-                Some(Shape::Struct { name, fields })
+                Some(Shape::Struct { name, fields: numbered().map(field).collect::<Option<_>>()? })
             }
             _ => None,
         }

@@ -128,7 +128,7 @@ pub(super) fn pinned_fields(
     me: NodeId,
 ) -> Vec<(String, String)> {
     let Some(node) = world.nodes.get(me.index()).filter(|node| node.up) else { return Vec::new() };
-    let mut view = StateView::of(me, node.clock, None);
+    let mut view = StateView::of(me, node.clock, None).starting_at(u64::MAX);
     // A faulty view must not hide the counterexample. The `play` page reports its panic.
     let _ = try_user_code(|| scenario.protocol.visualize(&node.state, &mut view));
     let _ = try_user_code(|| scenario.protocol.describe_state(&node.state, &mut view));
