@@ -19,6 +19,9 @@ use proc_macro::{TokenStream, TokenTree};
 ///   see `splitbrain::StateStorage`.
 /// - Any other trait is derived by name: `#[data(Copy, Default, Saved)]`.
 ///
+/// The generated code names the crate `splitbrain`. If you have renamed the dependency to `sb`, write
+/// `extern crate sb as splitbrain;` at the root of your crate.
+///
 /// ```ignore
 /// #[splitbrain::data(Copy, Saved)]
 /// enum Message {
@@ -101,23 +104,39 @@ fn named(item: TokenStream) -> Option<String> {
     let mut all = String::new();
     let mut names = String::new();
     let mut count = 0;
+    // The `#[cfg]` attributes of the next variant, and an item for each variant that has any.
+    let (mut conditions, mut conditional) = (String::new(), String::new());
     let mut tokens = body.stream().into_iter();
     while let Some(token) = tokens.next() {
         match token {
             // An attribute, such as a comment.
-            TokenTree::Punct(punct) if punct.as_char() == '#' => drop(tokens.next()),
+            TokenTree::Punct(punct) if punct.as_char() == '#' => {
+                let TokenTree::Group(attribute) = tokens.next()? else { return None };
+                if attribute.stream().into_iter().next()?.to_string() == "cfg" {
+                    conditions += &format!("#{attribute} ");
+                }
+            }
             TokenTree::Ident(variant) => {
                 let variant = variant.to_string();
                 let name = kebab_case(&variant);
-                all += &format!("{ty}::{variant}, ");
-                names += &format!("{ty}::{variant} => {name:?}, ");
-                count += 1;
+                let cfg = std::mem::take(&mut conditions);
+                all += &format!("{cfg}{ty}::{variant}, ");
+                names += &format!("{cfg}{ty}::{variant} => {name:?}, ");
+                if cfg.is_empty() {
+                    count += 1;
+                } else {
+                    conditional += &format!("{cfg}(), ");
+                }
                 let is_bare = tokens.next().is_none_or(|next| next.to_string() == ",");
                 is_bare.then_some(())?;
             }
             _ => return None,
         }
     }
+    let count = match conditional.is_empty() {
+        true => count.to_string(),
+        false => format!("{count} + <[()]>::len(&[{conditional}])"),
+    };
     Some(format!(
         "impl {ty} {{
             /// All variants, in declaration order.
