@@ -7,7 +7,7 @@ use std::process::Command;
 
 use serde_json::Value;
 use test_support::deadline::TimedCommand;
-use test_support::files::{entries, read_text};
+use test_support::files::{entries, read_text, repository};
 
 fn packages() -> Vec<Value> {
     let args = ["metadata", "--no-deps", "--offline", "--format-version", "1"];
@@ -41,6 +41,19 @@ fn example_names_are_unique() {
     names.sort();
     names.dedup();
     assert!(total > 20 && names.len() == total, "{names:?}");
+}
+
+/// They are copies, because Git for Windows makes no symbolic links.
+#[test]
+fn every_published_package_has_the_licence_texts() {
+    for package in packages().iter().filter(|package| package["publish"].is_null()) {
+        let manifest = Path::new(package["manifest_path"].as_str().expect("a path"));
+        for name in ["LICENSE-MIT", "LICENSE-APACHE"] {
+            let is_same =
+                read_text(manifest.with_file_name(name)) == read_text(repository().join(name));
+            assert!(is_same, "{name} beside {}", manifest.display());
+        }
+    }
 }
 
 #[test]
