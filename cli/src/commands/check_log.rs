@@ -74,7 +74,9 @@ pub(super) fn check_log(
     {
         value[field] = content;
     }
-    CheckOutput { page, value, code: report.verdict.exit_code(), save_error }.print(session)
+    let code = report.verdict.exit_code();
+    value["exit_code"] = json!(code);
+    CheckOutput { page, value, code, save_error }.print(session)
 }
 
 fn read_log(flags: &CheckLog) -> Result<Log, CliError> {

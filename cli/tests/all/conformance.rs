@@ -13,6 +13,7 @@ fn a_log_written_by_tracing_conforms() {
     let (code, out, _) = splitbrain("check-log raft cli/tests/logs/tracing.jsonl --no-save --json");
     let report = parse_json(&out);
     assert!(code == 0 && report["verdict"] == "holds" && report["explained"] == 8, "{out}");
+    assert_eq!(report["exit_code"], 0);
 }
 
 #[test]

@@ -78,12 +78,14 @@
 //! - `fastrand`, unless [`Machine::start`] calls `fastrand::seed`.
 //! - A global `HashMap` that is created on first use, because it changes the seeds of that machine's later
 //!   maps. Use the crate once before the check.
+//! - rand 0.8 after any `fork` in the process, because it then reseeds. That includes a child that another
+//!   test starts with `pre_exec`.
 //!
 //! # Costs and limits
 //!
 //! A live machine has a sleeping thread. About 256 are kept, and the others are rebuilt when needed. A
-//! machine runs on the stack of its caller, so it cannot use `stacker`. A wait with a timeout never ends, and
-//! is reported as a handler that hangs.
+//! machine runs on the stack of its caller, so it cannot use `stacker`, and a stack overflow is a bare `SIGSEGV`
+//! without Rust's message. A wait with a timeout never ends, and is reported as a handler that hangs.
 //!
 //! Unless the target [is supported](crate::IS_SUPPORTED), the check is inconclusive.
 
