@@ -313,8 +313,8 @@ pub mod engine {
     pub use crate::system::replay::{Replay, ReplayDivergence, replay, replay_all, walk};
     pub use crate::system::search_state::SearchState;
     #[doc(hidden)]
-    pub use crate::util::words::escape_controls;
-    #[doc(hidden)]
     pub use crate::util::words::invisible_character;
+    #[doc(hidden)]
+    pub use crate::util::words::{escape_controls, printable};
     pub use splitbrain_invariants::interrupt::Interrupt;
 }

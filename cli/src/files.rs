@@ -13,6 +13,13 @@ use crate::session::CliError;
 /// The name of standard input in messages.
 const STANDARD_INPUT: &str = "standard input";
 
+/// Formats the path of a saved file with `/` on every system, as the printed commands do.
+pub(crate) fn with_slashes(path: &Path) -> String {
+    let text = path.display().to_string();
+    // Windows takes a path with this prefix literally.
+    if text.starts_with(r"\\?\") { text } else { text.replace(std::path::MAIN_SEPARATOR, "/") }
+}
+
 /// Returns whether `path` is `-`.
 pub(crate) fn is_stdio(path: &Path) -> bool {
     path.as_os_str() == "-"

@@ -9,7 +9,7 @@ use indicatif::{ProgressBar, ProgressStyle};
 use splitbrain::engine::{DiskUse, Interrupt, Observer, Progress};
 use splitbrain::explore::estimate;
 use splitbrain::simulate::CampaignState;
-use splitbrain::testing::memory::{allowed, cores, resident};
+use splitbrain::testing::memory::{UNMEASURED, allowed, cores, resident};
 use splitbrain::testing::{LimitReached, LimitWatcher};
 
 use crate::announced::AnnouncedPlan;
@@ -109,6 +109,16 @@ pub(crate) fn describe_limit(limit: LimitReached, is_default_memory: bool) -> St
             format!("out of memory (--memory {}{origin})", format_bytes(bytes))
         }
     }
+}
+
+/// Refuses a `flag` that would have no effect, because memory cannot be measured.
+pub(crate) fn require_measured_memory(flag: &str) -> Result<(), CliError> {
+    resident().map(drop).ok_or_else(|| {
+        CliError(format!(
+            "{flag} is not supported here, because memory cannot be measured on this system; bound \
+             the search with --states instead"
+        ))
+    })
 }
 
 /// The advice that follows a lack of memory.
@@ -218,12 +228,12 @@ impl Watcher {
         resources: &ResourceLimits,
         show_progress: bool,
     ) -> Result<Watcher, CliError> {
-        if resources.memory.is_some() && resident().is_none() {
-            return Err(CliError(
-                "--memory is not supported here, because there is no /proc/self/status to read; \
-                 bound the search with --states instead"
-                    .to_string(),
-            ));
+        if resources.memory.is_some() {
+            require_measured_memory("--memory")?;
+        }
+        if memory_limit(resources).is_none() {
+            static ONCE: std::sync::Once = std::sync::Once::new();
+            ONCE.call_once(|| to_stderr(&format!("warning: {UNMEASURED}")));
         }
         #[cfg(feature = "signals")]
         handle_signals();

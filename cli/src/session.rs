@@ -12,6 +12,7 @@ use splitbrain::report::CounterexampleReport;
 use splitbrain::{Evidence, Omission, Verdict};
 
 use crate::arguments::{Common, SaveFlags};
+use crate::files::with_slashes;
 use crate::print::command::Opener;
 use crate::print::numbers::add_string_copies;
 use crate::print::{Page, Style, Tone};
@@ -298,7 +299,7 @@ impl<'a> Session<'a> {
         });
         let paths = names.map(|name| Path::new(dir).join(name));
         let path = write_to_first_free(paths.filter(|path| !self.saved.contains(path)), text)?;
-        let display = path.display().to_string();
+        let display = with_slashes(&path);
         self.saved.push(path);
         Ok(display)
     }

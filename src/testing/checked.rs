@@ -14,7 +14,7 @@ use crate::testing::coverage::describe_coverage;
 use crate::testing::engines::run_simulation;
 use crate::testing::failure::{Novelty, save_and_describe};
 use crate::testing::outcome::{Details, Outcome, Source};
-use crate::testing::progress::print_uncaptured;
+use crate::testing::progress::{fail, print_captured, print_uncaptured};
 use crate::testing::warnings::describe_denial;
 use crate::testing::{CheckSize, Warning};
 
@@ -188,7 +188,10 @@ impl<P: Saved> Checked<P> {
 
         let Some((scenario, file)) = &self.counterexample else {
             let (headline, verdict) = (&self.details.headline, &self.verdict);
-            panic!("`{invariant}` should be violated\n{headline}\n{verdict}{}", self.notes());
+            fail(&format!(
+                "`{invariant}` should be violated\n{headline}\n{verdict}{}",
+                self.notes()
+            ));
         };
         if file.invariant == invariant {
             return file;
@@ -271,7 +274,7 @@ impl<P: Saved> Checked<P> {
         } else {
             ""
         };
-        panic!("{outcome}{}{hint}\nscenario {}", self.notes(), self.details.headline)
+        fail(&format!("{outcome}{}{hint}\nscenario {}", self.notes(), self.details.headline))
     }
 
     fn lacks_only_proof(&self, verdict: &Verdict) -> bool {
@@ -287,20 +290,24 @@ impl<P: Saved> Checked<P> {
             Source::Check { pass, .. } => {
                 let result = pass.result_and_warnings(name, holds);
                 if pass.denies_warnings && !self.warnings().is_empty() {
-                    panic!("{}", describe_denial(&result, self.warnings()));
+                    fail(&describe_denial(&result, self.warnings()));
                 }
                 let coverage = pass.coverage(&self.details.facts.notes);
                 match holds {
                     false => print_uncaptured(&(result + &coverage)),
                     true if pass.has_warnings() => {
                         print_uncaptured(&result);
-                        eprint!("{coverage}");
+                        print_captured(&coverage);
                     }
-                    true => eprint!("{result}{coverage}"),
+                    true => print_captured(&(result + &coverage)),
                 }
             }
             Source::Exploration { .. } | Source::Simulation { .. } => {
-                eprintln!("{verdict}{}\nscenario {}", self.notes(), self.details.headline);
+                print_captured(&format!(
+                    "{verdict}{}\nscenario {}\n",
+                    self.notes(),
+                    self.details.headline
+                ));
             }
         }
         if holds && !self.details.caveats.is_empty() {

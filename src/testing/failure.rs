@@ -16,7 +16,7 @@ use crate::testing::files::{
     KeptFolder, keep_command, kept_folder, save, save_timeline, save_views,
 };
 use crate::testing::progress::TestObserver;
-use crate::util::words::pluralize;
+use crate::util::words::{pluralize, printable};
 
 /// The time that drawing has even after a check with a shorter limit.
 const MIN_DRAWING_TIME: Duration = Duration::from_secs(10);
@@ -47,16 +47,16 @@ pub(super) fn save_and_describe(
         let heading = heading(scenario, file, &file.render(scenario));
         let steps =
             UnreplayableRun::new(scenario, &file.failure(scenario), &file.steps).last_steps();
-        return format!(
+        return printable(&format!(
             "{heading}\n{steps}\n\nnot saved, because these steps are not replayable\n"
-        );
+        ));
     }
 
     let saved = save(scenario, file).map_err(|error| error.to_string());
     let time = time.max(MIN_DRAWING_TIME).max(grace_for(scenario));
     let observer = TestObserver::with_time_limit(&format!("drawing {}", file.invariant), time);
     let drawn = observer.interrupt(Duration::ZERO).run(|| draw(scenario, file, &saved, novelty));
-    drawn.unwrap_or_else(|why| {
+    printable(&drawn.unwrap_or_else(|why| {
         let saved = match saved {
             Ok(path) => format!("saved as {}", path.display()),
             Err(error) => format!("not saved: {error}"),
@@ -65,7 +65,7 @@ pub(super) fn save_and_describe(
         format!(
             "`{invariant}` is violated: {reason}\n  its steps are not shown ({why})\n\n{saved}\n"
         )
-    })
+    }))
 }
 
 /// Saves the views of a counterexample beside its file, and returns its failure message.

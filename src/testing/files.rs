@@ -12,7 +12,7 @@ use crate::play::Play;
 use crate::system::untyped::AnyScenario;
 use crate::testing::watch::LimitWatcher;
 use crate::util::shell;
-use crate::util::words::stable_hash;
+use crate::util::words::{printable, stable_hash};
 
 /// The suggested folder for regression files, within the package.
 const KEPT: &str = "counterexamples";
@@ -63,7 +63,7 @@ pub(super) fn save_views(
 /// Returns the contents of a trace's `.txt` file.
 pub(super) fn listing(rendered: &RenderedTrace) -> String {
     let steps = rendered.steps_in_words().join("\n");
-    format!("{}\nStep by step\n\n{steps}\n", rendered.to_text())
+    printable(&format!("{}\nStep by step\n\n{steps}\n", rendered.to_text()))
 }
 
 /// Saves the longer views of a counterexample of real programs beside its `path`.
@@ -76,7 +76,7 @@ pub(super) fn save_timeline(
 ) -> Result<(), FileError> {
     let steps = rendered.steps_in_words().join("\n");
     let listing = path.with_extension("txt");
-    write_whole(&listing, &format!("{timeline}\n\nStep by step\n\n{steps}\n"))?;
+    write_whole(&listing, &printable(&format!("{timeline}\n\nStep by step\n\n{steps}\n")))?;
     write_whole(&path.with_extension("svg"), &timeline.summary().to_svg())?;
     write_whole(&path.with_extension("html"), &timeline.to_html(rendered))?;
     if let Some(page) = play_page(scenario, file) {
@@ -134,6 +134,16 @@ pub(super) fn keep_command(file: &Counterexample, saved: &Path, folder: &str) ->
     let copy =
         folder.join(format!("{}-{hash:012x}.json", file_stem(&file.scenario, &file.invariant)));
     let saved = std::path::absolute(saved).unwrap_or_else(|_| saved.to_path_buf());
+    if cfg!(windows) {
+        // The shells there have no common way to chain two commands. If this fails, the copy says so.
+        let _ = std::fs::create_dir_all(&folder);
+        let is_in_git_bash = std::env::var_os("MSYSTEM").is_some();
+        return shell::windows_copy(
+            &saved.to_string_lossy(),
+            &copy.to_string_lossy(),
+            is_in_git_bash,
+        );
+    }
     let [folder, saved, copy] = [folder, saved, copy].map(|it| shell::path(&it.to_string_lossy()));
     format!("mkdir -p {folder} && cp {saved} {copy}")
 }

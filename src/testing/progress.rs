@@ -10,7 +10,7 @@ use crate::observer::{LimitReached, Observer, Progress};
 use crate::testing::memory::{self, cores};
 use crate::testing::profile::profile_advice;
 use crate::testing::watch::{LimitWatcher, lock};
-use crate::util::words::pluralize;
+use crate::util::words::{pluralize, printable};
 
 /// On a terminal, the status line appears after this time.
 const STATUS_DELAY: Duration = Duration::from_secs(2);
@@ -35,6 +35,8 @@ pub(super) struct TestObserver {
     suggests_reduce: bool,
     /// Whether this is the default check, which that advice would name.
     pub(super) is_default_check: bool,
+    /// The number of threads for shrinking.
+    pub(super) threads: usize,
 }
 
 impl TestObserver {
@@ -71,13 +73,20 @@ impl TestObserver {
             shrink_timed_out: false,
             suggests_reduce: false,
             is_default_check: false,
+            threads: cores(),
         }
     }
 
     /// Returns the memory limit in bytes, which all checks of this process share.
     pub(super) fn memory_limit() -> Option<u64> {
         static ALLOWED: OnceLock<Option<u64>> = OnceLock::new();
-        *ALLOWED.get_or_init(memory::allowed)
+        *ALLOWED.get_or_init(|| {
+            let allowed = memory::allowed();
+            if allowed.is_none() {
+                print_uncaptured(&format!("warning: {}\n", memory::UNMEASURED));
+            }
+            allowed
+        })
     }
 
     /// Like [`Observer::look`], for work that has finished `done` of `total` items.
@@ -119,7 +128,7 @@ impl Observer for TestObserver {
     }
 
     fn threads(&self) -> usize {
-        cores()
+        self.threads
     }
 
     fn recovering(&mut self, invariant: &str, states: usize) {
@@ -158,7 +167,7 @@ impl StatusLine {
         if let Some(advice) = profile_advice(now) {
             let _ = writeln!(std::io::stderr(), "\n{advice}");
         }
-        let mut line = format!("{}: {text}, {} s", self.name, now.as_secs());
+        let mut line = printable(&format!("{}: {text}, {} s", self.name, now.as_secs()));
         if self.time_limit < Duration::MAX && now < self.time_limit {
             line += &format!(" of at most {}", self.time_limit.as_secs());
         }
@@ -180,9 +189,20 @@ impl Drop for StatusLine {
     }
 }
 
+/// Fails the test with `message`.
+#[track_caller]
+pub(super) fn fail(message: &str) -> ! {
+    panic!("{}", printable(message))
+}
+
+/// Prints what a passing test shows only with `--nocapture`.
+pub(super) fn print_captured(text: &str) {
+    eprint!("{}", printable(text));
+}
+
 /// Prints even without `--nocapture`: `cargo test` captures `eprint!`, but not direct writes.
 pub(super) fn print_uncaptured(text: &str) {
-    let _ = std::io::stderr().write_all(text.as_bytes());
+    let _ = std::io::stderr().write_all(printable(text).as_bytes());
 }
 
 fn describe_limit(limit: LimitReached) -> String {
@@ -190,7 +210,13 @@ fn describe_limit(limit: LimitReached) -> String {
         LimitReached::Cancelled => "cancelled".to_string(),
         LimitReached::Time(time) => format!("out of time: the limit is {time:?}"),
         LimitReached::Memory(bytes) => {
-            format!("out of memory: {} MiB are in use; give it more memory", bytes >> 20)
+            let advice = match memory::test_processes() {
+                1 => "give it more memory".to_string(),
+                tests => {
+                    format!("that is its share among {tests} tests, so run nextest with `-j 1`")
+                }
+            };
+            format!("out of memory: {} MiB are in use; {advice}", bytes >> 20)
         }
     }
 }

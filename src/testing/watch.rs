@@ -135,11 +135,14 @@ impl LimitWatcher {
             self.recovery_states.take().map(|states| (&*self.recovery_invariant, states));
         let is_due = now >= self.next_poll;
         if is_due {
-            self.next_poll = now + POLL_INTERVAL;
             show(now, recovery);
         }
-        let limit = self.shared.exceeded(now, self.shared.memory.filter(|_| is_due))?;
-        Some(self.shared.report(limit))
+        let limit = self.shared.exceeded(now, self.shared.memory.filter(|_| is_due));
+        if is_due {
+            // On Windows, reading the memory lists all processes.
+            self.next_poll = now + POLL_INTERVAL.max((self.elapsed() - now) * 10);
+        }
+        Some(self.shared.report(limit?))
     }
 
     /// Returns an interrupt that fires once a limit has been exceeded for `grace`.

@@ -38,9 +38,21 @@ pub(crate) fn stable_hash(text: &str) -> u64 {
 
 /// Escapes the control characters in a program's output, so that no terminal interprets them.
 pub fn escape_controls(text: &str) -> String {
-    let mut escaped = String::new();
+    escape_except(&[], text)
+}
+
+/// Like [`escape_controls`], for a report that quotes a user's names and reasons. It keeps line breaks
+/// and tabs.
+#[doc(hidden)]
+pub fn printable(text: &str) -> String {
+    escape_except(&['\n', '\t'], text)
+}
+
+fn escape_except(kept: &[char], text: &str) -> String {
+    let mut escaped = String::with_capacity(text.len());
     for ch in text.chars() {
-        if ch.is_control() { escaped.extend(ch.escape_default()) } else { escaped.push(ch) }
+        let is_escaped = ch.is_control() && !kept.contains(&ch);
+        if is_escaped { escaped.extend(ch.escape_default()) } else { escaped.push(ch) }
     }
     escaped
 }

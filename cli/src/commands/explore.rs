@@ -14,7 +14,7 @@ use splitbrain::{Omission, Verdict};
 use super::{CheckOutput, file_name, title};
 use crate::arguments::{Explore, Invocation, SaveFlags};
 use crate::print::{self, Page};
-use crate::progress::{MORE_MEMORY, Watcher, memory_limit};
+use crate::progress::{MORE_MEMORY, Watcher, memory_limit, require_measured_memory};
 use crate::session::{CliError, Session, exit, verdict_code};
 
 /// The most states of the search for a bug's own invariant, once another is known to be violated.
@@ -47,6 +47,9 @@ pub(super) fn explore(
         return Err(CliError(format!(
             "the folder `{dir}` has no checkpoint; to start a search, use --checkpoint {dir}"
         )));
+    }
+    if large.spill.is_some() {
+        require_measured_memory("--spill")?;
     }
     let hosts = large.hosts.as_deref().zip(large.process);
     let peers = hosts.map(|(file, process)| join(session, file, process)).transpose()?;

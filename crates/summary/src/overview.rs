@@ -230,7 +230,7 @@ impl Overview {
             let (nodes, mut own) = bounds(&check.bounds);
             own.retain(|bound| !self.shared.contains(bound));
             let title = format!("{:1$}", title(&check.system, check.simulated), self.width);
-            page.line(&format!("{}  {nodes}{}{time}", page.paint(Tone::Good, &title), check.size));
+            page.block(&format!("{}  {nodes}{}{time}", page.paint(Tone::Good, &title), check.size));
             page.list_with_width(2, "", &own, " · ");
         }
         self.passed.push(check);

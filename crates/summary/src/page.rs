@@ -1,5 +1,7 @@
 //! The layout of a report.
 
+use splitbrain::engine::printable;
+
 /// The width of a page.
 pub const WIDTH: usize = 100;
 /// The width of the narrowest page.
@@ -57,7 +59,7 @@ impl Page {
 
     /// Appends a highlighted line.
     pub fn headline(&mut self, tone: Tone, text: &str) {
-        self.line(&self.paint(tone, text));
+        self.block(&(self.paint(tone, text) + "\n"));
     }
 
     /// Returns `text` highlighted, if the page has colours.
@@ -68,12 +70,13 @@ impl Page {
             Tone::Unsure => "1;33",
             Tone::Plain => "1",
         };
-        if self.colour { format!("\u{1b}[{code}m{text}\u{1b}[0m") } else { text.to_string() }
+        let text = printable(text);
+        if self.colour { format!("\u{1b}[{code}m{text}\u{1b}[0m") } else { text }
     }
 
     /// Appends a line.
     pub fn line(&mut self, text: &str) {
-        self.text.push_str(text);
+        self.text.push_str(&printable(text));
         self.text.push('\n');
     }
 
@@ -84,10 +87,11 @@ impl Page {
         }
     }
 
-    /// Appends preformatted text.
+    /// Appends preformatted text. If the page has colours, the caller must escape control characters.
     pub fn block(&mut self, text: &str) {
         if !text.is_empty() {
-            self.text.push_str(text.trim_end_matches('\n'));
+            let text = text.trim_end_matches('\n');
+            self.text.push_str(&if self.colour { text.to_string() } else { printable(text) });
             self.text.push('\n');
         }
     }

@@ -13,7 +13,7 @@ use crate::system::untyped::{AnyScenario, Codec};
 use crate::testing::CheckOptions;
 use crate::testing::check::DEFAULT_TIME;
 use crate::testing::failure::{Novelty, save_and_describe};
-use crate::testing::progress::TestObserver;
+use crate::testing::progress::{TestObserver, fail};
 use crate::util::lists::SharedSort;
 
 pub(super) struct Folder<'a> {
@@ -79,7 +79,7 @@ impl<'a> Folder<'a> {
                 has_trace = true;
             }
         }
-        panic!("{}", paragraphs.join("\n\n"));
+        fail(&paragraphs.join("\n\n"));
     }
 }
 

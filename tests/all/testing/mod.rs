@@ -1,3 +1,4 @@
 //! The assertions for `cargo test`.
 
 mod example;
+mod platforms;

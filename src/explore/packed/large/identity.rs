@@ -139,9 +139,9 @@ pub fn has_checkpoint(dir: &Path) -> bool {
 fn executable_checksum() -> Result<u64, String> {
     static SUM: OnceLock<io::Result<u64>> = OnceLock::new();
     let sum = SUM.get_or_init(|| {
-        // The first path still works if the executable was rebuilt while running.
-        let file =
-            File::open("/proc/self/exe").or_else(|_| File::open(std::env::current_exe()?))?;
+        // This path still works if the executable was rebuilt while running.
+        let running = cfg!(target_os = "linux").then(|| File::open("/proc/self/exe").ok());
+        let file = running.flatten().map_or_else(|| File::open(std::env::current_exe()?), Ok)?;
         let mut sum = 0_u64;
         loop {
             let mut part = sum.to_le_bytes().to_vec();

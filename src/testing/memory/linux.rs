@@ -1,101 +1,45 @@
-//! How much memory this process uses, and how much the machine, its control groups and its resource
-//! limits (`ulimit -v`, `ulimit -d`) allow.
+//! Measures memory through `/proc`. Control groups and resource limits (`ulimit -v`, `ulimit -d`)
+//! may allow less than the machine has.
 
 use std::fs::read_to_string;
 use std::path::Path;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
-/// Returns the resident memory of this process in bytes, if the system reports it.
-pub fn resident() -> Option<u64> {
+pub(super) fn resident() -> Option<u64> {
     kilobytes("/proc/self/status", "VmRSS:")
 }
 
-/// Makes another process count toward memory limits, until this is dropped.
-#[doc(hidden)]
-#[derive(Debug)]
-pub struct CountedProcess(Arc<Usage>);
-
-/// The memory of a process. Most are idle snapshots, which need not be read again.
-#[derive(Debug)]
-struct Usage {
-    pid: u32,
-    resident: AtomicU64,
-    is_stale: AtomicBool,
+pub(super) fn resident_of(pid: u32) -> Option<u64> {
+    kilobytes(&format!("/proc/{pid}/status"), "VmRSS:")
 }
 
-impl Usage {
-    fn read(&self, file: &str, name: &str) -> u64 {
-        kilobytes(&format!("/proc/{}/{file}", self.pid), name).unwrap_or(0)
-    }
-
-    fn resident(&self) -> u64 {
-        if self.is_stale.swap(false, Relaxed) {
-            self.resident.store(self.read("status", "VmRSS:"), Relaxed);
-        }
-        self.resident.load(Relaxed)
-    }
+/// Like [`resident_of`], but divides each shared page among the processes that have it.
+pub(super) fn share_of(pid: u32) -> Option<u64> {
+    kilobytes(&format!("/proc/{pid}/smaps_rollup"), "Pss:")
 }
 
-fn counted_processes() -> MutexGuard<'static, Vec<Arc<Usage>>> {
-    static PROCESSES: Mutex<Vec<Arc<Usage>>> = Mutex::new(Vec::new());
-    PROCESSES.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
-impl CountedProcess {
-    pub fn new(pid: u32) -> CountedProcess {
-        let usage = Arc::new(Usage { pid, resident: 0.into(), is_stale: true.into() });
-        counted_processes().push(Arc::clone(&usage));
-        CountedProcess(usage)
-    }
-
-    /// Records that the process has run, so that it may have grown.
-    pub fn note_activity(&self) {
-        self.0.is_stale.store(true, Relaxed);
-    }
-}
-
-impl Drop for CountedProcess {
-    fn drop(&mut self) {
-        counted_processes().retain(|usage| !Arc::ptr_eq(usage, &self.0));
-    }
-}
-
-/// Returns whether this process and the counted ones together use at least `bytes`.
-pub(super) fn has_reached(bytes: u64) -> bool {
-    let Some(own) = resident() else { return false };
-    let others = counted_processes().clone();
-    let total = |size: fn(&Usage) -> u64| own + others.iter().map(|it| size(it)).sum::<u64>();
-    // The first sum is cheap, but counts the pages that forks share once for each of them.
-    total(Usage::resident) >= bytes && total(|it| it.read("smaps_rollup", "Pss:")) >= bytes
-}
-
-/// Returns the resident memory that this process should stay below, in bytes, if the system reports
-/// it.
-///
-/// That is what it uses already, plus three quarters of what the machine and its control groups
-/// leave. Under a resource limit it is less, because those count memory that is only reserved.
-pub fn allowed() -> Option<u64> {
+/// Returns the memory that the machine and the control groups of this process leave.
+pub(super) fn available() -> Option<u64> {
     let machine = kilobytes("/proc/meminfo", "MemAvailable:")?;
-    let [groups, limits, status] = ["cgroup", "limits", "status"]
-        .map(|file| read_to_string(Path::new("/proc/self").join(file)).unwrap_or_default());
-    let granted = cgroup_headroom(Path::new("/sys/fs/cgroup"), &groups).unwrap_or(u64::MAX);
-    let limited = usable_under_rlimits(&limits, &status, cores() as u64).unwrap_or(u64::MAX);
-    Some(resident()? + limited.min(machine.min(granted) / 4 * 3))
+    let granted = cgroup_headroom(Path::new("/sys/fs/cgroup"), &own_file("cgroup"));
+    Some(machine.min(granted.unwrap_or(u64::MAX)))
+}
+
+/// Returns how much this process may grow with this many `threads`, if it has a limit of its own.
+pub(super) fn growth_limit(threads: usize) -> Option<u64> {
+    usable_under_rlimits(&own_file("limits"), &own_file("status"), threads as u64)
+}
+
+/// Returns how many threads this process can afford on this many `cores`.
+pub(super) fn threads(cores: usize) -> usize {
+    threads_under_rlimits(&own_file("limits"), cores)
+}
+
+fn own_file(name: &str) -> String {
+    read_to_string(Path::new("/proc/self").join(name)).unwrap_or_default()
 }
 
 /// The address space that a thread reserves: its stack, and an arena of glibc's allocator.
 const RESERVED_PER_THREAD: u64 = (8 + 64) << 20;
-
-/// Returns the number of threads that a check uses by default: one for each core, or only one if
-/// the threads would use up much of what the resource limits allow.
-pub fn cores() -> usize {
-    static CORES: OnceLock<usize> = OnceLock::new();
-    *CORES.get_or_init(|| {
-        let limits = read_to_string("/proc/self/limits").unwrap_or_default();
-        threads_under_rlimits(&limits, std::thread::available_parallelism().map_or(1, usize::from))
-    })
-}
 
 /// Returns `cores`, unless that many threads would reserve a quarter of a soft resource limit.
 fn threads_under_rlimits(limits: &str, cores: usize) -> usize {
@@ -216,13 +160,6 @@ mod tests {
             assert_eq!(threads(limit, "unlimited"), 16);
             assert_eq!(threads(limit, "8000000000"), 16);
             assert_eq!(threads(limit, "2000000000"), 1);
-        }
-    }
-
-    #[test]
-    fn the_limit_exceeds_resident_memory() {
-        if let (Some(resident), Some(allowed)) = (resident(), allowed()) {
-            assert!(0 < resident && resident < allowed, "{resident} {allowed}");
         }
     }
 }
