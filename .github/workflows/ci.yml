@@ -39,6 +39,21 @@ jobs:
           key: ${{ matrix.command }}
       - run: .ci/${{ matrix.command }}
 
+  # The README's two commands, on the other systems.
+  readme:
+    strategy:
+      fail-fast: false
+      matrix:
+        system: [macos-latest, windows-latest]
+    runs-on: ${{ matrix.system }}
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v7
+      - run: rustup toolchain install ${{ env.RUSTUP_TOOLCHAIN }} --profile minimal
+      - uses: Swatinem/rust-cache@v2
+      - run: cargo run --locked --bin check-raft
+      - run: cargo test --locked --no-fail-fast
+
   api:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
@@ -96,7 +111,7 @@ jobs:
       matrix:
         stages:
           - packages schema workshop course features minimal
-          - msrv
+          - msrv wine
           - install full servers systems deep guard planted speed
           - bugs deep-modes deep-sizes deep-random deep-tests
           - mutants benchmarks

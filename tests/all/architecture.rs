@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use test_support::files::{files_below, read_text};
+use test_support::files::{files_below, read_text, with_slashes};
 
 use super::REPOSITORY;
 
@@ -19,7 +19,7 @@ fn sources(folder: &str) -> Vec<(String, String)> {
         let text = text.split("#[cfg(test)]\nmod tests").next().unwrap_or(&text);
         let lines = text.lines().filter(|line| !line.trim_start().starts_with("//"));
         let name = path.strip_prefix(REPOSITORY).expect("a file of the repository");
-        (name.display().to_string(), lines.collect::<Vec<_>>().join("\n"))
+        (with_slashes(name), lines.collect::<Vec<_>>().join("\n"))
     };
     let found: Vec<(String, String)> = files.into_iter().map(code).collect();
     assert!(!found.is_empty(), "no sources in {folder}");

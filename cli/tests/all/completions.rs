@@ -1,25 +1,20 @@
 //! Shell completions.
 
-use std::path::Path;
-use std::process::Command;
-
-use test_support::deadline::TimedCommand;
-
-use super::decode;
-
 fn script(shell: &str) -> String {
     super::splitbrain(&format!("completions {shell}")).1
 }
 
 /// Returns bash's completions for the last word.
 #[cfg(unix)]
-fn completions(script: &Path, expected: &[&str]) -> Vec<String> {
+fn completions(script: &std::path::Path, expected: &[&str]) -> Vec<String> {
+    use test_support::deadline::TimedCommand;
+
     let complete = ". \"$0\"; COMP_WORDS=(\"$@\"); COMP_CWORD=$(($# - 1))\n\
                     _splitbrain \"$1\" \"${COMP_WORDS[$COMP_CWORD]}\" \"${COMP_WORDS[$((COMP_CWORD - 1))]}\"\n\
                     printf '%s\\n' \"${COMPREPLY[@]}\"";
-    let mut bash = Command::new("bash");
+    let mut bash = std::process::Command::new("bash");
     bash.args(["-c", complete]).arg(script).args(expected);
-    decode(bash.output_in_time()).1.lines().map(str::to_string).collect()
+    super::decode(bash.output_in_time()).1.lines().map(str::to_string).collect()
 }
 
 #[cfg(unix)]

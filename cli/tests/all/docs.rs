@@ -38,7 +38,7 @@ fn run(save_dir: &Path, arguments: &str) -> (u8, String) {
         };
         return if code == 2 { (code, output) } else { (0, String::new()) };
     }
-    let dir = format!("{}/", save_dir.display());
+    let dir = test_support::files::with_slashes(save_dir) + "/";
     let command = arguments.split(' ').next().unwrap_or_default();
     let saves = ["check", "explore", "simulate", "check-log"].contains(&command);
     let save = if saves && !arguments.contains("-save") { " --save found/" } else { "" };

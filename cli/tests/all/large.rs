@@ -4,10 +4,13 @@ use std::path::Path;
 use std::process::Child;
 
 use test_support::deadline::wait_until;
+#[cfg(target_os = "linux")]
 use test_support::files::contents;
 use test_support::golden::{pin, pin_case};
 
-use super::{CommandOutput, binary, pin_resumed, run_script, splitbrain};
+#[cfg(unix)]
+use super::run_script;
+use super::{CommandOutput, binary, pin_resumed, splitbrain};
 
 const SEARCH: &str = "explore raft --scenario deep --keep-obsolete --no-save";
 

@@ -74,7 +74,7 @@ fn without_colours(text: &str) -> String {
 
 /// Runs a command. `DIR` stands for `dir`, in both the arguments and the output.
 fn run_cli_in(dir: &Path, name: &'static str, catalog: &Catalog, arguments: &str) -> CommandOutput {
-    let dir = dir.display().to_string();
+    let dir = test_support::files::with_slashes(dir);
     let (code, out, err) = run_cli(name, catalog, &arguments.replace("DIR", &dir));
     (code, out.replace(&dir, "DIR"), err.replace(&dir, "DIR"))
 }
@@ -127,6 +127,7 @@ fn splitbrain(arguments: &str) -> CommandOutput {
 }
 
 /// Runs a shell script in `dir`. `$0` is the binary.
+#[cfg(unix)]
 fn run_script(dir: &Path, script: &str) -> CommandOutput {
     let arguments = ["-c", script, env!("CARGO_BIN_EXE_splitbrain")];
     decode(

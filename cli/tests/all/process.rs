@@ -1,12 +1,18 @@
 //! Behaviour that needs a real process: exit codes, closed pipes, signals and limits.
 
 use std::io::{BufRead, BufReader, Read, Write};
-use std::process::{Command, Stdio};
+#[cfg(unix)]
+use std::process::Command;
+use std::process::Stdio;
 use std::time::Duration;
 
 use test_support::deadline::{TimedChild, TimedCommand, TimedReader, wait_until};
-use test_support::files::read_text;
-use test_support::golden::{line_with, pin, pin_case, pin_lines, pin_masked};
+use test_support::files::{read_text, with_slashes};
+#[cfg(unix)]
+use test_support::golden::pin_lines;
+#[cfg(target_os = "linux")]
+use test_support::golden::pin_masked;
+use test_support::golden::{line_with, pin, pin_case};
 
 use super::{binary, decode, parse_json, splitbrain, splitbrain_in, suggested};
 
@@ -276,10 +282,11 @@ fn failures_of_several_kinds_are_each_kept_shrunk_and_saved() {
     let first = dir.path().join("raft-minority-quorum-election-safety-simulated.json");
     let second = dir.path().join("raft-minority-quorum-leader-completeness-simulated-2.json");
     for file in [first, second] {
-        let replay = format!("replay {}", file.display());
+        let file = with_slashes(file);
+        let replay = format!("replay {file}");
         assert!(suggested(&text, "splitbrain", "replay").contains(&&*replay), "{text}");
         assert_eq!(splitbrain(&replay).0, 1, "{replay}");
-        assert!(page.contains(&file.display().to_string()));
+        assert!(page.contains(&file));
     }
     assert_eq!(page.matches("data:image/svg+xml,").count(), 2);
     let value = parse_json(&splitbrain(&format!("{args} --failures 1 --no-save --json")).1);

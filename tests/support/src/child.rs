@@ -30,7 +30,8 @@ pub fn in_limited_child(
     child
         .args(["--include-ignored", "--exact", std::thread::current().name().unwrap()])
         .env(MARK, "1");
-    child.env_remove("SPLITBRAIN_FOUND").env_remove("RUST_BACKTRACE");
+    // The printed commands of a child are run in the default shell, even if Git Bash has started the test.
+    child.env_remove("MSYSTEM").env_remove("SPLITBRAIN_FOUND").env_remove("RUST_BACKTRACE");
     child.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
     let output = child.envs(variables.iter().copied()).spawn().unwrap().output_in_time().unwrap();
     let printed = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();

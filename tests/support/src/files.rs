@@ -9,10 +9,22 @@ pub fn repository() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").canonicalize().expect("the repository")
 }
 
-/// Returns Cargo's target folder, in whose `PROFILE/deps/` the test program is.
+/// Returns Cargo's target folder, in whose `PROFILE/deps/` or `PLATFORM/PROFILE/deps/` the test program is.
 pub fn target_folder() -> PathBuf {
     let program = std::env::current_exe().expect("this program");
-    program.ancestors().nth(3).expect("a target folder").to_path_buf()
+    let mut folders = program.ancestors().skip(3);
+    let nearest = folders.next().expect("a target folder");
+    let is_target = |folder: &&Path| folder.join(".rustc_info.json").exists();
+    folders
+        .next()
+        .filter(|outer| is_target(outer) && !is_target(&nearest))
+        .unwrap_or(nearest)
+        .to_path_buf()
+}
+
+/// Formats a path with `/` on every system, as the command line does.
+pub fn with_slashes(path: impl AsRef<Path>) -> String {
+    path.as_ref().display().to_string().replace(std::path::MAIN_SEPARATOR, "/")
 }
 
 /// Returns the text of a file.

@@ -6,7 +6,7 @@ use std::fmt::Display;
 use std::fs::{self, File};
 use std::io::{self, Seek, Write};
 use std::panic::{AssertUnwindSafe, Location, catch_unwind};
-use std::path::Path;
+use std::path::{MAIN_SEPARATOR, Path};
 
 use crate::files::{repository, target_folder};
 use crate::unproduced;
@@ -51,8 +51,10 @@ pub fn pin(message: &(impl Display + ?Sized)) {
     unproduced::set(&path, recorded.len().saturating_sub(index + 1));
     let expected = recorded.get(index).copied().unwrap_or("(not recorded)");
     // The command line wraps its output before a test replaces a path of any length with `DIR`.
-    let words = |text: &str| Vec::from_iter(text.replace("\n|", " ").split_whitespace()).join(" ");
     if found.contains("DIR") && words(expected) == words(&found) {
+        return;
+    }
+    if !cfg!(target_os = "linux") && portable(expected) == portable(&found) {
         return;
     }
     let name = format!("message {} of `{test}` in {}", index + 1, path.display());
@@ -112,12 +114,12 @@ pub(crate) fn is_writing() -> bool {
 /// Replaces temporary paths, ports and line numbers of source files with placeholders, and removes
 /// the locations of panics.
 fn scrub(message: &str) -> String {
-    // macOS and Linux number `EADDRINUSE` differently.
-    let mut text = message.replace("in use (os error 48)", "in use (os error 98)");
+    let mut text = message.to_string();
     let target = target_folder().display().to_string();
     text = text.replace(&format!("{target}/tmp"), "TMP");
     // The name of a saved counterexample depends on the files that earlier runs have left.
-    let found = std::env::var("SPLITBRAIN_FOUND").unwrap_or(format!("{target}/splitbrain/"));
+    let found = std::env::var("SPLITBRAIN_FOUND");
+    let found = found.unwrap_or(format!("{target}{MAIN_SEPARATOR}splitbrain{MAIN_SEPARATOR}"));
     // Cargo sets this to the package under test when it runs the program.
     let kept = std::env::var("CARGO_MANIFEST_DIR").unwrap_or_default() + "/counterexamples";
     for word in message.split([' ', '\n', ',', '`']) {
@@ -142,6 +144,25 @@ fn scrub(message: &str) -> String {
         text = parts.join(placeholder);
     }
     text
+}
+
+/// Returns a recorded message on one line.
+fn words(message: &str) -> String {
+    Vec::from_iter(message.replace("\n|", " ").split_whitespace()).join(" ")
+}
+
+/// Removes what other systems write differently from Linux, where the goldens are recorded: the command
+/// that keeps a file, the separators and quotes of paths, and the texts of system errors.
+fn portable(message: &str) -> String {
+    let lines = message.lines().map(|line| line.split("keep it:").next().unwrap_or(line));
+    let text = words(&Vec::from_iter(lines).join("\n"));
+    let mut rest = text.as_str();
+    let mut kept = String::new();
+    while let Some((before, after)) = rest.split_once(" (os error ") {
+        kept += before.rsplit_once(": ").map_or(before, |(context, _)| context);
+        rest = after.split_once(')').map_or("", |(_, after)| after);
+    }
+    (kept + rest).replace('\\', "/").replace('"', "'")
 }
 
 /// Replaces `1,024`, `0.5s` or `8 MiB` with `N`, but keeps names such as `n0`.
