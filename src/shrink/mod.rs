@@ -12,7 +12,7 @@
 //! - Search again, with the first requests of every client.
 //! - Simplify the values of random inputs, as their strategy does.
 //!
-//! A long trace whose budget has few states is searched instead of edited.
+//! A long trace with few inputs, whose budget has few states, is searched instead of edited.
 //!
 //! The remaining steps are then reordered to be easy to read. Every candidate must violate the same
 //! invariant for the same kind of reason, so shrinking does not drift to another bug. All stages

@@ -8,7 +8,7 @@ use crate::scenario::{DETERMINISTIC, Failure, NO_PANIC};
 use crate::shrink::allowed::Allowed;
 use crate::shrink::faults::ExtraFaults;
 use crate::shrink::fix_status::may_depend_on_samples;
-use crate::shrink::lenient::{self, Replayer, RewriteStrategy};
+use crate::shrink::lenient::{self, DebugCache, Replayer, RewriteStrategy};
 use crate::shrink::requests::{Requests, Substitute};
 use crate::shrink::{
     EarlyStop, Effort, Minimality, Origin, SHORT_TRACE, Shrinker, Shrunk, TraceShrinker, costly,
@@ -16,13 +16,15 @@ use crate::shrink::{
 };
 use crate::system::replay::replayed;
 use crate::system::starts::initial_step_count;
-use crate::system::untyped::{AnyScenario, AnyStep};
+use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
 use crate::system::{LivenessViolation, Replayed};
 
 /// The number of steps above which kinds of step and rounds of requests are removed first.
 const LATE_FAILURE: usize = 500;
 /// The number of steps above which a small search comes before the other stages.
 const LONG_TRACE: usize = 120;
+/// The most inputs of such a trace. It is replayed without each subset of them.
+const MAX_SEARCHED_INPUTS: usize = 4;
 /// The default state limit of the searches for a simulated run. More states rarely shorten it.
 const STATES_FOR_RUNS: usize = 20_000;
 
@@ -160,7 +162,11 @@ impl TraceShrinker<'_> {
         }
         self.with_optional_steps(25, Self::reorder);
         self.with_optional_steps(25, ticks::gather);
-        if is_shortest && self.is_long() && !may_depend_on_samples(&self.scenario, &self.failing) {
+        if is_shortest
+            && self.is_long()
+            && !may_depend_on_samples(&self.scenario, &self.failing)
+            && self.has_only_needed_inputs()
+        {
             return minimality;
         }
 
@@ -243,7 +249,8 @@ impl TraceShrinker<'_> {
     /// Returns the minimality of a long trace, if a small search finds a shortest one. Removing each of
     /// its steps would take quadratic time.
     fn shorten_by_search(&mut self) -> Option<Minimality> {
-        if !self.is_long() || !edits::are_affordable(self) || !edits::are_cheap(self) {
+        let is_cheap = edits::are_affordable(self) && edits::are_cheap(self);
+        if !self.is_long() || !is_cheap || self.inputs().len() > MAX_SEARCHED_INPUTS {
             return None;
         }
         let mut minimality = None;
@@ -251,7 +258,34 @@ impl TraceShrinker<'_> {
             minimality = search::if_narrow(it).then(|| search::shorter(it));
         });
         let shortest = minimality.filter(|it| matches!(it, Minimality::Shortest { .. }));
-        shortest.inspect(|_| self.stage("search"))
+        shortest.filter(|_| self.has_only_needed_inputs()).inspect(|_| self.stage("search"))
+    }
+
+    /// Returns whether the trace has few inputs, and needs them all to fail. A search cannot show
+    /// that, because its clients skip no request.
+    fn has_only_needed_inputs(&self) -> bool {
+        let inputs = self.inputs();
+        let fails_without = |subset: usize| {
+            let is_removed = |at: &usize| {
+                inputs
+                    .iter()
+                    .position(|input| input == at)
+                    .is_some_and(|bit| subset >> bit & 1 == 1)
+            };
+            let kept = (0..self.failing.len()).filter(|at| !is_removed(at));
+            let steps = Vec::from_iter(kept.map(|at| self.failing[at].clone()));
+            let mut cache = DebugCache::new();
+            let mut replayer =
+                Replayer::new(&self.scenario, RewriteStrategy::MostSimilar, &mut cache);
+            lenient::fails(&self.scenario, &steps, &self.kind, &mut replayer).is_some()
+        };
+        inputs.len() <= MAX_SEARCHED_INPUTS && !(1..1 << inputs.len()).any(fails_without)
+    }
+
+    /// Returns the indices of the trace's inputs.
+    fn inputs(&self) -> Vec<usize> {
+        let is_input = |at: &usize| matches!(self.failing[*at].act, AnyAct::Input { .. });
+        (0..self.failing.len()).filter(is_input).collect()
     }
 
     /// Runs the stages that work on steps. The exhaustive ones are cheap only for a short trace, so

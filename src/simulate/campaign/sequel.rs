@@ -65,15 +65,15 @@ impl Sequel {
                 violation.and_then(|found| repeat_failure(&runner, &round.entry, &found))
             })
         };
-        let mut take = |run| {
+        let take = |run| {
             let Ended { round, is_last, work } = pool.receive(run, execute);
             let left = polls_left.load(Relaxed).saturating_sub(work);
             polls_left.store(left, Relaxed);
             !is_last && left > 0 && receive(round)
         };
 
-        // The first round also makes the pilot runs, so no other may begin beside it.
-        if !rounds.next().is_some_and(&mut take) {
+        // Otherwise the pilot runs would count for whichever round needs them first.
+        if limits.interrupt.run(|| runner.fitted().measure_profiles(scenario)).is_err() {
             return;
         }
         thread::scope(|scope| {

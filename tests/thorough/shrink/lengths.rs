@@ -6,7 +6,9 @@ use splitbrain::report::CounterexampleReport;
 use splitbrain::shrink::{Effort, shrink};
 use splitbrain::simulate::{Campaign, Plan, record};
 use splitbrain::testing::SimulationOptions;
-use splitbrain::{Act, Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, Step, Units, data};
+use splitbrain::{
+    Act, ClientId, Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, Step, Units, data,
+};
 use test_support::engine::{request, require};
 use test_support::files::read_text;
 
@@ -107,18 +109,23 @@ struct Heartbeats;
 struct Counts {
     sent: u32,
     heard: u32,
+    asked: bool,
 }
 
 impl Protocol for Heartbeats {
     type State = Counts;
     type Message = u32;
     type Timer = ();
-    type Input = Nothing;
+    type Input = bool;
     type Event = Nothing;
 
     fn start(&self, out: &mut Outbox<Self>) -> Counts {
         out.set_timer((), 1.s());
         Counts::default()
+    }
+
+    fn on_input(&self, counts: &mut Counts, asks: bool, _: &mut Outbox<Self>) {
+        counts.asked |= asks;
     }
 
     fn on_message(&self, counts: &mut Counts, _: NodeId, number: u32, _: &mut Outbox<Self>) {
@@ -158,6 +165,21 @@ fn a_long_trace_with_few_alternatives_is_searched_instead_of_edited() {
         shrink(&scenario, &steps, "fits", None, Effort::default(), &mut NoObserver).unwrap();
     assert_eq!((shrunk.trace.len(), shrunk.minimality.in_words()), (256, "shortest"));
     assert!(shrunk.tries < 1_024, "{} tries in {:?}", shrunk.tries, shrunk.stages);
+}
+
+#[test]
+fn a_long_trace_loses_its_needless_inputs() {
+    let fits = Invariant::<Heartbeats>::node("fits", "Numbers have seven bits.", |_, _, node| {
+        require(node.state.sent < 128 || !node.state.asked, "overflow")
+    });
+    let scenario = Scenario::new("alone", Heartbeats, 1).invariant(fits);
+    let input = |input| Step::new(NodeId(0), Act::Input { client: ClientId(0), input });
+    for inputs in [3, 200] {
+        let timeouts = vec![Step::new(NodeId(0), Act::Timeout(())); 128];
+        let steps = [vec![input(false); inputs], vec![input(true)], timeouts].concat();
+        let shrunk = shrink(&scenario, &steps, "fits", None, Effort::default(), &mut NoObserver);
+        assert_eq!(shrunk.unwrap().trace.len(), 129, "{inputs} inputs");
+    }
 }
 
 #[test]
