@@ -179,16 +179,15 @@ fn check_as(
         *text = Cow::Borrowed("");
     }
     let object = if object == Object::Register && calls.keyed { Object::KeyValue } else { object };
-    let mut initial = options.initial.as_ref();
+    let initial = options.initial.as_ref();
     let nil_is_unknown = options.nil_is_unknown;
     let has_default_counter = object == Object::Counter && initial.is_none() && !nil_is_unknown;
-    if has_default_counter && calls.calls.iter().any(reads_nil) {
-        initial = Some(&Datum::Nil);
-        notes.push(
-            "a read returns nil, so a counter is nil until its first update; if such a read has \
-             failed: --nil-is-unknown"
-                .to_string(),
-        );
+    if has_default_counter && let Some(read) = calls.calls.iter().find(|call| reads_nil(call)) {
+        notes.push(format!(
+            "the read of line {} returns nil, which is valid only before the counter's first update; \
+             if nil means that a read has failed, use --nil-is-unknown",
+            read.invoked_at.line
+        ));
     }
     let (report, answers) =
         check_and_count(object, &calls, initial, nil_is_unknown, should_continue)?;

@@ -9,7 +9,7 @@ use super::collections::{Collections, Entry};
 use super::direct::decide;
 use super::kinds::{
     Atom, Atoms, Banks, Counters, Documents, Guard, Guarded, Kind, Locks, Mutexes, NilCounters,
-    Queues, Sets, Stores, UnorderedQueues, VersionedRegisters,
+    Queues, Sets, Stores, UnorderedQueues, VersionedRegisters, reads_nil,
 };
 use crate::calls::{Call, Calls, Completion};
 use crate::datum::Datum;
@@ -203,6 +203,10 @@ pub(super) fn check_and_count(
             let banks = Banks::new(initial, &mut atoms)?;
             check_kind(object, &banks, atoms, calls, should_continue)
         }
+        (Object::Counter, None) if !nil_is_unknown && calls.calls.iter().any(reads_nil) => {
+            let counters = NilCounters { may_read_zero: true, nil_is_unknown };
+            check_kind(object, &counters, atoms, calls, should_continue)
+        }
         (Object::Counter, None) => check_kind(
             object,
             &Counters { initial: 0, nil_is_unknown },
@@ -218,7 +222,8 @@ pub(super) fn check_and_count(
             should_continue,
         ),
         (Object::Counter, Some(Datum::Nil)) => {
-            check_kind(object, &NilCounters { nil_is_unknown }, atoms, calls, should_continue)
+            let counters = NilCounters { may_read_zero: false, nil_is_unknown };
+            check_kind(object, &counters, atoms, calls, should_continue)
         }
         (Object::Counter, Some(other)) => Err(ParseError::in_file(format!(
             "a counter needs an integer or nil as --initial, found {other}"

@@ -1,7 +1,7 @@
 //! Guesses about the format of a history must not hide a violation or invent one.
 
 use splitbrain_histories::Datum;
-use splitbrain_histories::objects::{Options, check};
+use splitbrain_histories::objects::{HistoryVerdict, Options, check};
 use test_support::golden::{pin, pin_lines};
 
 use super::{checked, verdict};
@@ -90,19 +90,26 @@ fn adds_with_keys_are_those_of_counters_or_of_sets() {
 #[test]
 fn a_counter_is_nil_only_before_its_first_update() {
     let (add, read) = (|amount| ("add", amount, amount), |total| ("read", "nil", total));
-    let late = sequential(&[add("2"), add("-2"), read("0"), read("nil")]);
+    let late = sequential(&[read("0"), add("2"), add("-2"), read("nil")]);
     assert_result(&sequential(&[read("nil"), add("2"), read("2")]), "holds", "--nil-is-unknown");
     assert_result(&sequential(&[read("nil"), add("2"), read("3")]), "violated", "");
-    assert_result(&sequential(&[read("nil"), read("0"), add("2")]), "violated", "");
+    assert_result(&sequential(&[read("nil"), read("0"), add("2")]), "holds", "");
     assert_result(&sequential(&[add("0"), read("nil")]), "violated", "");
     assert_result(&late, "violated", "--nil-is-unknown");
+
+    let HistoryVerdict::Violated { operation, .. } =
+        checked(&late, &Options::default()).looked.told
+    else {
+        panic!("it is violated")
+    };
+    assert_eq!(operation, 3, "the nil is blamed, and not the first read");
 
     let mut options = Options::default();
     options.nil_is_unknown = true;
     assert_eq!(verdict(&checked(&late, &options)), "holds");
     options.initial = Some(Datum::Nil);
-    assert_eq!(verdict(&checked(&late, &options)), "holds");
-    assert_eq!(verdict(&checked(&sequential(&[read("0"), add("2")]), &options)), "violated");
+    assert_eq!(verdict(&checked(&late, &options)), "violated");
+    assert_eq!(verdict(&checked(&sequential(&[add("2"), read("nil")]), &options)), "vacuous");
 }
 
 #[test]

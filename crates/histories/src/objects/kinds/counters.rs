@@ -44,6 +44,8 @@ impl Kind for Counters {
 
 /// Counters that are nil until something is added to them, even 0.
 pub(in crate::objects) struct NilCounters {
+    /// Whether a read may return 0 in place of nil.
+    pub(in crate::objects) may_read_zero: bool,
     /// Whether a read of nil carries no information.
     pub(in crate::objects) nil_is_unknown: bool,
 }
@@ -53,17 +55,18 @@ pub(in crate::objects) struct NilCounters {
 pub(in crate::objects) struct OptionalSum(Option<i64>);
 
 impl Specification for OptionalSum {
-    type Operation = SumOperation;
+    /// With what it returns if the counter is nil.
+    type Operation = (SumOperation, Option<i64>);
     type Output = Option<i64>;
 
-    fn apply(&mut self, operation: &SumOperation) -> Option<i64> {
+    fn apply(&mut self, (operation, if_nil): &Self::Operation) -> Option<i64> {
         if *operation != SumOperation::Read {
             self.0 = Some(Sum::new(self.0.unwrap_or(0)).apply(operation));
         }
-        self.0
+        self.0.or(*if_nil)
     }
 
-    fn reads_only(operation: &SumOperation) -> bool {
+    fn reads_only((operation, _): &Self::Operation) -> bool {
         *operation == SumOperation::Read
     }
 }
@@ -77,7 +80,8 @@ impl Kind for NilCounters {
 
     fn parse_request(&self, call: &Call, key: Atom, _atoms: &mut Atoms) -> Parsed<Request<Self>> {
         let (operation, text) = parse_operation(call)?;
-        Ok(Request::new((key, operation), text))
+        let if_nil = (self.may_read_zero && !reads_nil(call)).then_some(0);
+        Ok(Request::new((key, (operation, if_nil)), text))
     }
 
     fn parse_response(&self, call: &Call, _atoms: &mut Atoms) -> Parsed<Option<Output<Self>>> {

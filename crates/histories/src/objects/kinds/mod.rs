@@ -151,6 +151,6 @@ fn number(call: &Call, value: &Datum) -> Parsed<i64> {
     match value {
         Datum::Int(number) => Ok(*number),
         other => Err(call
-            .request_error(format!("a {} needs a whole number of 64 bits, found {other}", call.f))),
+            .request_error(format!("`{}` needs a whole number of 64 bits, found {other}", call.f))),
     }
 }
