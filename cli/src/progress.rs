@@ -115,8 +115,7 @@ pub(crate) fn describe_limit(limit: LimitReached, is_default_memory: bool) -> St
 pub(crate) fn require_measured_memory(flag: &str) -> Result<(), CliError> {
     resident().map(drop).ok_or_else(|| {
         CliError(format!(
-            "{flag} is not supported here, because memory cannot be measured on this system; bound \
-             the search with --states instead"
+            "{flag} is not supported here, because memory cannot be measured on this system"
         ))
     })
 }

@@ -228,7 +228,7 @@ pub trait Protocol: Data {
         None
     }
 
-    /// Makes simulated clients wait for each answer and never retry, as a protocol needs that would
+    /// Makes simulated clients wait for each answer and never retry. Use it if the protocol would
     /// execute a repeated request twice. Returns a function that gives the client and the request
     /// number (from 0) that an event answers: `Some(|done| Some((done.client, done.number)))`.
     ///
@@ -266,7 +266,8 @@ pub trait Protocol: Data {
     ///
     /// [`Scenario::timer`](crate::Scenario::timer) does not count such a timer,
     /// [`Scenario::timers_wait_for`](crate::Scenario::timers_wait_for) does not hold it back, and
-    /// [`Invariant::quiescent`](crate::Invariant::quiescent) is not checked while one is set.
+    /// [`Invariant::quiescent`](crate::Invariant::quiescent) is not checked while one is set. The
+    /// default is `false`.
     fn is_work(&self, timer: &Self::Timer) -> bool {
         let _ = timer;
         false
@@ -322,8 +323,8 @@ pub trait Protocol: Data {
     /// [`StateView`] has an example.
     ///
     /// The view replaces the `Debug` output in the rows and the final state of a printed trace, in
-    /// SVG diagrams and on the `play` page. A step that would show nothing has its changes in full,
-    /// and so does every step of a [`RenderedTrace`](crate::explain::RenderedTrace). A node whose
+    /// SVG diagrams and on the `play` page. If a step changes nothing in the view, its `Debug` changes
+    /// are shown instead, as they are for every step of a [`RenderedTrace`](crate::explain::RenderedTrace). A node whose
     /// view stays empty keeps its `Debug` output. Descriptions affect no verdict or saved file.
     fn describe_state(&self, state: &Self::State, view: &mut StateView) {
         let _ = (state, view);

@@ -213,7 +213,7 @@ fn describe_limit(limit: LimitReached) -> String {
             let advice = match memory::test_processes() {
                 1 => "give it more memory".to_string(),
                 tests => {
-                    format!("that is its share among {tests} tests, so run nextest with `-j 1`")
+                    format!("nextest may run {tests} tests at once, so give it more with `-j 1`")
                 }
             };
             format!("out of memory: {} MiB are in use; {advice}", bytes >> 20)

@@ -12,7 +12,7 @@ use proc_macro::{TokenStream, TokenTree};
 ///
 /// - `#[data(Saved)]` also derives serde's traits. A protocol's configuration, messages, timers and
 ///   inputs need them, because they are saved in files.
-/// - `#[data(Copy, Saved, Named)]` gives a fieldless enum, such as a model's bugs, the constant
+/// - `#[data(Copy, Saved, Named)]` gives a fieldless `Copy` enum, such as a model's bugs, the constant
 ///   `ALL` and the functions `name()` and `named(name)`. Names are kebab-case, in files too:
 ///   `ForgotVote` is `forgot-vote`.
 /// - `#[data(Compact)]` lets a search store the states of a transition system as a few bits each:
@@ -45,7 +45,12 @@ pub fn data(args: TokenStream, item: TokenStream) -> TokenStream {
         match word {
             TokenTree::Ident(name) if name.to_string() == "Named" => match named(item.clone()) {
                 Some(code) => names = code,
-                None => return compile_error("only a fieldless enum can be `Named`", item),
+                None => {
+                    return compile_error(
+                        "only a fieldless enum without discriminants can be `Named`",
+                        item,
+                    );
+                }
             },
             TokenTree::Ident(name) if name.to_string() == "Saved" => {
                 derived += ", ::splitbrain::serde::Serialize, ::splitbrain::serde::Deserialize";
