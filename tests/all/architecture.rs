@@ -203,10 +203,17 @@ fn only_one_file_and_the_file_format_parse_a_reason() {
     let searches =
         searches.into_iter().chain(["find", "rfind", "split", "split_once", "rsplit_once"]);
     for search in searches {
+        // Looking for each word in all code would take seconds.
+        let call = format!(".{search}(\"");
+        let calls_in = |(path, code): &(String, String)| {
+            let lines = code.lines().filter(|line| line.contains(&call));
+            code.contains(&call).then(|| (path.clone(), lines.collect()))
+        };
+        let searching = Vec::from_iter(all.iter().filter_map(calls_in));
         let calls =
             Vec::from_iter(words.iter().map(|word| format!(".{search}(\"{}", word.trim_end())));
         let calls = Vec::from_iter(calls.iter().map(String::as_str));
-        assert_eq!(with_parts(&all, &calls), [""; 0]);
+        assert_eq!(with_parts(&searching, &calls), [""; 0]);
 
         // These guess which nodes and values a reason mentions, or look for a known violation's text.
         let exempt = [

@@ -60,6 +60,12 @@ fn an_infinite_scenario_does_not_hide_a_later_violation() {
 }
 
 #[test]
+fn the_control_characters_of_a_name_are_escaped() {
+    let (code, out) = check(rally("bell\x07", 5, NEVER), rally("faulty\x07", 5, 3), "");
+    assert!(code == 1 && out.contains(r"faulty\u{7}") && !out.contains('\x07'), "{out}");
+}
+
+#[test]
 fn a_long_scenario_is_finished_and_keeps_its_place() {
     let (code, out) = check(rally("long", MANY, NEVER), rally("small", 5, NEVER), "");
     assert_eq!(code, 0, "{out}");

@@ -103,49 +103,28 @@ fn simulated_runs_sample_their_start_and_shrink_to_the_shortest_trace() {
     );
 }
 
-/// Makes a choice at start and does not store it.
-#[splitbrain::data(Saved)]
-struct Forgetful;
-
-impl Protocol for Forgetful {
-    type State = ();
-    type Message = Nothing;
-    type Timer = Nothing;
-    type Input = Nothing;
-    type Event = u32;
-
-    fn start(&self, out: &mut Outbox<Self>) {
-        let value = out.choose(3);
-        out.emit(value);
-    }
-
-    fn on_message(&self, (): &mut (), _: NodeId, _: Nothing, _: &mut Outbox<Self>) {}
+/// What a node does with its choice at the start.
+#[data(Saved)]
+enum Choice {
+    /// It emits it, and does not store it.
+    Forgetful,
+    /// It sets that many timers, and records the last one that fired.
+    Timers,
 }
 
-#[test]
-fn a_goal_that_only_some_starts_show_is_reached_even_if_their_states_are_equal() {
-    let goal = |name, value: fn(&u32) -> bool| Goal::event(name, "That lot is drawn.", value);
-    let scenario = Scenario::new("forgetful", Forgetful, 1)
-        .invariant(Invariant::node("nothing", "There is nothing.", |_, _, _| Ok(())))
-        .goal(goal("first", |value| *value == 0))
-        .goal(goal("last", |value| *value == 2));
-    scenario.explore().assert_holds();
-    let plain = reference::explore(&scenario, &Limits::default(), &mut NoObserver);
-    assert!(plain.expect("a valid scenario").verdict.holds());
-}
-
-/// Sets a chosen number of timers, and records the last one that fired.
-#[splitbrain::data(Saved)]
-struct Timers;
-
-impl Protocol for Timers {
+impl Protocol for Choice {
     type State = Option<u32>;
     type Message = Nothing;
     type Timer = u32;
     type Input = Nothing;
-    type Event = Nothing;
+    type Event = u32;
 
     fn start(&self, out: &mut Outbox<Self>) -> Option<u32> {
+        if *self == Choice::Forgetful {
+            let value = out.choose(3);
+            out.emit(value);
+            return None;
+        }
         let timers = out.choose(4);
         (0..timers).for_each(|timer| out.set_timer(timer, 1.ms()));
         (timers == 0).then_some(0)
@@ -159,8 +138,20 @@ impl Protocol for Timers {
 }
 
 #[test]
+fn a_goal_that_only_some_starts_show_is_reached_even_if_their_states_are_equal() {
+    let goal = |name, value: fn(&u32) -> bool| Goal::event(name, "That lot is drawn.", value);
+    let scenario = Scenario::new("forgetful", Choice::Forgetful, 1)
+        .invariant(Invariant::node("nothing", "There is nothing.", |_, _, _| Ok(())))
+        .goal(goal("first", |value| *value == 0))
+        .goal(goal("last", |value| *value == 2));
+    scenario.explore().assert_holds();
+    let plain = reference::explore(&scenario, &Limits::default(), &mut NoObserver);
+    assert!(plain.expect("a valid scenario").verdict.holds());
+}
+
+#[test]
 fn the_oracle_reports_a_violation_even_if_an_earlier_start_is_outside_the_constraint() {
-    let scenario = Scenario::new("timers", Timers, 1)
+    let scenario = Scenario::new("timers", Choice::Timers, 1)
         .node_constraint("the node set a timer", |_, _, node| node.state != Some(0))
         .invariant(Invariant::nodes("never-2", "Timer 2 never fires.", |_, nodes| {
             require(!nodes.iter().any(|node| node.state == Some(2)), "it did")

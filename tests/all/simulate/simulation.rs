@@ -392,38 +392,20 @@ fn a_simulation_that_reaches_no_goal_is_vacuous() {
     }
 }
 
-/// The number of calls to the `Moody` handler.
+/// The number of calls to the handler of [`Impure::Moody`].
 static CALLS: AtomicU32 = AtomicU32::new(0);
-
-/// Two nodes that answer each other, except on every thousandth call in the whole process.
-#[data]
-struct Moody;
-
-impl Protocol for Moody {
-    type State = ();
-    type Message = ();
-    type Timer = Nothing;
-    type Input = Nothing;
-    type Event = Nothing;
-
-    fn start(&self, out: &mut Outbox<Self>) {
-        out.broadcast(());
-    }
-    fn on_message(&self, (): &mut (), from: NodeId, (): (), out: &mut Outbox<Self>) {
-        if CALLS.fetch_add(1, Ordering::Relaxed) % 1_000 != 999 {
-            out.send(from, ());
-        }
-    }
-}
-
 /// The number of tickets taken, by any node in any run.
 static TICKETS: AtomicU32 = AtomicU32::new(0);
 
-/// n0 takes tickets and sends them to n1, which keeps the last.
 #[data(Saved)]
-struct Tickets;
+enum Impure {
+    /// Two nodes answer each other, except on every thousandth call in the whole process.
+    Moody,
+    /// n0 takes tickets and sends them to n1, which keeps the last.
+    Tickets,
+}
 
-impl Protocol for Tickets {
+impl Protocol for Impure {
     type State = u32;
     type Message = u32;
     type Timer = ();
@@ -431,13 +413,18 @@ impl Protocol for Tickets {
     type Event = Nothing;
 
     fn start(&self, out: &mut Outbox<Self>) -> u32 {
-        if out.me() == NodeId(0) {
-            out.set_timer((), 10.ms());
+        match self {
+            Impure::Moody => out.broadcast(0),
+            Impure::Tickets if out.me() == NodeId(0) => out.set_timer((), 10.ms()),
+            Impure::Tickets => {}
         }
         0
     }
-    fn on_message(&self, last: &mut u32, _: NodeId, ticket: u32, _: &mut Outbox<Self>) {
+    fn on_message(&self, last: &mut u32, from: NodeId, ticket: u32, out: &mut Outbox<Self>) {
         *last = ticket;
+        if *self == Impure::Moody && CALLS.fetch_add(1, Ordering::Relaxed) % 1_000 != 999 {
+            out.send(from, ticket);
+        }
     }
     fn on_timeout(&self, _: &mut u32, (): (), out: &mut Outbox<Self>) {
         out.send(NodeId(1), TICKETS.fetch_add(1, Ordering::Relaxed));
@@ -447,7 +434,7 @@ impl Protocol for Tickets {
 
 #[test]
 fn a_violation_is_reported_together_with_the_nondeterministic_handler() {
-    let tickets = Scenario::new("tickets", Tickets, 2).invariant(Invariant::node(
+    let tickets = Scenario::new("tickets", Impure::Tickets, 2).invariant(Invariant::node(
         "no-thirteen",
         "No ticket ends with 13.",
         |_, _, node| match node.state % 100 {
@@ -472,7 +459,7 @@ fn a_run_that_differs_the_second_time_is_reported() {
     let once = Campaign::new(20, 1);
     let twice = Campaign { twice: true, ..once.clone() };
     let config = without_faults(5.s(), 0.s());
-    let impure = Scenario::new("moody", Moody, 2).simulation(config);
+    let impure = Scenario::new("moody", Impure::Moody, 2).simulation(config);
     let executed = |campaign| run_campaign(&impure, campaign);
     assert!(executed(&once).verdict.holds(), "whoever looks once sees nothing");
     let found = executed(&twice);
@@ -482,7 +469,7 @@ fn a_run_that_differs_the_second_time_is_reported() {
     let reason = first_clause(&failure.violation.reason);
     pin_masked(&Vec::from_iter(reason.split([' ', ',']).filter(|word| word.len() != 16)).join(" "));
 
-    let tickets = run_campaign(&Scenario::new("tickets", Tickets, 2), &twice);
+    let tickets = run_campaign(&Scenario::new("tickets", Impure::Tickets, 2), &twice);
     let failure = tickets.failure.expect("other tickets each time");
     assert!(failure.violation.reason.contains("sends[0]"), "{failure:?}");
     pin_masked(&failure.violation.reason);
