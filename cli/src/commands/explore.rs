@@ -88,7 +88,9 @@ pub(super) fn explore(
             }
             error => CliError::from(error),
         })?;
-    let report = match bug.filter(|_| limits.only.is_none()) {
+    let report = match bug
+        .filter(|_| limits.only.is_none() && !limits.all_invariants && large.is_leader())
+    {
         Some(bug) => prefer_promised(model, &request, &options, bug, report, &mut watcher),
         None => report,
     };
@@ -150,16 +152,20 @@ fn prefer_promised(
     let limits = options.limits();
     let is_promised = |report: &ExploreReport| matches!(&report.verdict, Verdict::Violated { invariant, .. } if invariant == bug.invariant);
     let has_invariant = first.system.invariants.iter().any(|(name, ..)| name == bug.invariant);
-    // A checkpoint and the other processes belong to the first search.
-    let is_plain = !limits.all_invariants && limits.checkpoint.is_none() && limits.peers.is_none();
-    if first.counterexamples.is_empty() || is_promised(&first) || !has_invariant || !is_plain {
+    if first.counterexamples.is_empty() || is_promised(&first) || !has_invariant {
         return first;
     }
 
-    let only = Some(bug.invariant.to_string());
-    let states = limits.states.or(Some(MAX_STATES_FOR_PROMISED));
-    let options = ExploreOptions::from(Limits { only, states, ..limits.clone() })
-        .reduce(first.facts().is_reduced());
+    let limits = Limits {
+        only: Some(bug.invariant.to_string()),
+        states: Some(limits.states.unwrap_or(usize::MAX).min(MAX_STATES_FOR_PROMISED)),
+        // The checkpoint, its folder and the other processes belong to the first search.
+        spill: limits.spill.clone().filter(|dir| limits.checkpoint.as_ref() != Some(dir)),
+        checkpoint: None,
+        peers: None,
+        ..limits.clone()
+    };
+    let options = ExploreOptions::from(limits).reduce(first.facts().is_reduced());
     match model.explore_using(request, &options, watcher) {
         Ok(mut second) if is_promised(&second) => {
             let is_new = |found: &CounterexampleReport| {

@@ -111,6 +111,8 @@ fn a_bug_violates_its_own_invariant_unless_a_limit_ends_that_search() {
     let (shown, all) = violated("");
     assert_eq!(shown, "agreement");
     assert!(all.contains(&"learned-is-chosen".to_string()), "{all:?}");
+    let dir = tempfile::tempdir().unwrap();
+    assert_eq!(violated(&format!("--checkpoint {}", dir.path().display())), (shown, all));
     // One proposer cannot violate agreement.
     for flags in ["--states 300", "--proposers 1", "--only learned-is-chosen"] {
         assert_eq!(violated(flags).0, "learned-is-chosen", "{flags}");
