@@ -68,8 +68,9 @@ pub fn request(scenario: &str, bug: Option<&str>) -> Request {
 
 /// Returns whether a scenario is a wide one. These take seconds, so `thorough/models/wide.rs` explores
 /// them once, and the tests that compare searches leave them out.
-pub fn is_wide(info: &ScenarioInfo) -> bool {
+pub fn is_wide(model: &dyn AnyModel, info: &ScenarioInfo) -> bool {
     info.name.starts_with("wide")
+        || info.engine == Engine::Explore && model.reduced_scenarios().contains(&info.name)
 }
 
 /// Returns a model's scenarios for `engine`, except the wide ones.
@@ -77,7 +78,7 @@ pub fn narrow_scenarios(
     model: &dyn AnyModel,
     engine: Engine,
 ) -> impl Iterator<Item = &'static ScenarioInfo> {
-    model.scenarios().iter().filter(move |info| info.engine == engine && !is_wide(info))
+    model.scenarios().iter().filter(move |info| info.engine == engine && !is_wide(model, info))
 }
 
 /// Explores a scenario of a model.

@@ -66,7 +66,8 @@ fn symmetry_reduction_counts_all_states_of_every_model() {
     let symmetric = std::sync::Mutex::new(Vec::new());
     let is_tried = |engine| engine == Engine::Explore || engine == Engine::ExploreDeep && deep();
     with_each(crate::catalog().models(), |model| {
-        for info in model.scenarios().iter().filter(|info| is_tried(info.engine) && !is_wide(info))
+        for info in
+            model.scenarios().iter().filter(|info| is_tried(info.engine) && !is_wide(model, info))
         {
             for full in [false, true] {
                 let request = Request { scenario: info.name.to_string(), ..Request::default() };

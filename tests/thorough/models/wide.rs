@@ -75,7 +75,7 @@ fn wide_scenarios_hold_and_are_reduced_where_they_ask_for_it() {
     // The golden report of `check raft` shows this for Raft.
     with_each(catalog().models().filter(|model| model.name() != "raft"), |model| {
         let explored = model.scenarios().iter().filter(|info| info.engine == Engine::Explore);
-        for info in explored.filter(|info| is_wide(info)) {
+        for info in explored.filter(|info| is_wide(model, info)) {
             let name = format!("{} {}", model.name(), info.name);
             let report = explore_model(model, &request(info.name, None), &Limits::default());
             assert!(report.verdict.holds() && report.exhausted, "{name}: {}", report.verdict);
