@@ -63,7 +63,8 @@ fn simulated_membership_changes_make_progress() {
 #[ignore = "slow"]
 fn removed_servers_block_progress_unless_the_others_are_loyal() {
     let name = scenario("storm", None, &[("loyal", 0)]);
-    let report = typed::simulated(&name, None, 200);
+    // Fewer than one run in a hundred stalls. The campaign ends at the first.
+    let report = typed::simulated(&name, None, 1_000);
     let failure = report.failure.expect("a run that stalls");
     assert_eq!(failure.violation.invariant, "entry-committed", "{}", failure.violation.reason);
 }
