@@ -16,8 +16,8 @@ const MAX_NODES: usize = 3;
 #[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
 struct World {
     state: [u8; MAX_NODES],
-    /// For stability, the time that a timer has left, which is its longest delay until faults stop.
-    /// Otherwise, how often it was overtaken.
+    /// In a timed search, the time that a timer has left, which is its longest delay until faults
+    /// stop. Otherwise, how often it was overtaken.
     timer: [Option<u8>; MAX_NODES],
     up: [bool; MAX_NODES],
     mailbox: [Vec<u8>; MAX_NODES],
@@ -70,7 +70,7 @@ impl Case {
         self.tables.rules.len()
     }
 
-    fn is_timed(&self) -> bool {
+    fn is_stability(&self) -> bool {
         self.property == Property::Stabilizes
     }
 
@@ -80,7 +80,7 @@ impl Case {
 
     /// Returns the least and the greatest value of a timer that has just been set.
     fn new_timer(&self, world: &World, me: usize) -> (u8, u8) {
-        if self.is_timed() { self.tables.delays[me][usize::from(world.state[me])] } else { (0, 0) }
+        if self.is_timed { self.tables.delays[me][usize::from(world.state[me])] } else { (0, 0) }
     }
 
     fn react(&self, world: &World, me: usize, trigger: usize) -> World {
@@ -160,12 +160,12 @@ impl Case {
     fn wait_for(&self, world: &World, me: usize) -> Option<World> {
         let own = world.timer[me]?;
         let mut timers = world.timer.iter().flatten();
-        let is_next = if self.is_timed() {
+        let is_next = if self.is_timed {
             timers.all(|left| own <= *left)
         } else {
             timers.all(|age| *age < self.overtaken || *age <= own)
         };
-        let advance = |value| if self.is_timed() { value - own } else { value + 1 };
+        let advance = |value| if self.is_timed { value - own } else { value + 1 };
         is_next
             .then(|| World { timer: world.timer.map(|timer| timer.map(advance)), ..world.clone() })
     }
@@ -254,7 +254,7 @@ impl Case {
         let mut graph: Vec<Vec<Move<usize>>> = Vec::new();
         let mut ends = false;
         while let Some(world) = worlds.get(graph.len()) {
-            let is_done = self.is_good(world) && !self.is_timed();
+            let is_done = self.is_good(world) && !self.is_stability();
             let moves = if is_done { Vec::new() } else { self.fault_free_steps(world) };
             ends |= moves.is_empty() && !self.is_good(world);
             let numbered = moves.into_iter().map(|Move { to, fires, serves }| {
@@ -279,12 +279,12 @@ impl Case {
             // A timer without a delay can stop time. A zone then joins the states in which another
             // timer is starved with those in which it is due.
             let may_stop_time = self.tables.delays.as_flattened().contains(&(0, 0));
-            if self.is_timed() && (!is_trapped || may_stop_time) {
+            if self.is_stability() && (!is_trapped || may_stop_time) {
                 Outcome::StableIfFair
             } else {
                 Outcome::Unknown
             }
-        } else if self.is_timed() {
+        } else if self.is_stability() {
             Outcome::Stable
         } else {
             Outcome::Within(most_timeouts(&graph))

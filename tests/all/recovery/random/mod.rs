@@ -16,7 +16,7 @@ use brute_force::Outcome;
 use splitbrain::engine::{Replay, replay};
 use splitbrain::explain::{StepKind, render};
 use splitbrain::explore::{Exploration, Limits, Symmetry};
-use splitbrain::report::RecoveryBound;
+use splitbrain::report::{Note, RecoveryBound};
 use splitbrain::{Verdict, Violation};
 use tables::{Case, Property, Tables};
 use test_support::compare::recovery::{ends_in_loop, explore_and_compare};
@@ -89,6 +89,11 @@ fn compare_case(property: Property, number: u32) -> BTreeSet<&'static str> {
             results.insert("symmetric");
         }
     }
+    // No violation needs timers to drift from their delays.
+    if effort::thorough() && !case.is_timed && results.contains("loops") {
+        let timed = Case { is_timed: true, ..case.clone() }.decide();
+        assert!(matches!(timed, Outcome::Never { .. }), "case {number}: {timed:?}\n{case:?}");
+    }
     // This compares the reported runs too, which symmetry may change. It is slow.
     if is_parallel && number.is_multiple_of(8) && !results.contains("symmetric") {
         assert_agrees(number, &case, &explore_and_compare(&scenario), &expected);
@@ -144,6 +149,16 @@ fn assert_agrees(
             assert_agrees(number, case, explored, &wider)
         }
         (Verdict::Inconclusive { .. }, Outcome::Unknown) => "unknown",
+        // The delays decide about a run that needs timers to drift, and a pass says so.
+        (
+            Verdict::Holds { .. } | Verdict::Inconclusive { .. },
+            Outcome::Never { .. } | Outcome::Unknown,
+        ) if !case.is_timed => {
+            let is_noted = explored.searched.facts.notes.contains(&Note::ReliesOnDelays("well"));
+            assert_eq!(is_noted, explored.verdict.holds(), "{text}");
+            let timed = Case { is_timed: true, ..case.clone() };
+            assert_agrees(number, &timed, explored, &timed.decide())
+        }
         (Verdict::Holds { .. } | Verdict::Inconclusive { .. }, Outcome::StableIfFair) => "either",
         (Verdict::Vacuous { .. }, Outcome::Vacuous) => "vacuous",
         _ => {

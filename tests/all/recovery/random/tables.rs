@@ -109,6 +109,8 @@ pub struct Case {
     /// The fault budget: crashes, restarts, drops.
     pub faults: [u8; 3],
     pub overtaken: u8,
+    /// Whether the brute-force search follows the delays of timers, instead of counting overtakes.
+    pub is_timed: bool,
     pub despite_loss: bool,
 }
 
@@ -170,6 +172,7 @@ impl Case {
             fifo: sample(2) == 0,
             faults: [[1, 1, 0], [1, 0, 0], [0, 0, 1], [1, 1, 1], [0, 0, 0]][sample(5)],
             overtaken: sample(4) as u8,
+            is_timed: property == Property::Stabilizes,
             despite_loss: sample(4) == 0,
         }
     }
