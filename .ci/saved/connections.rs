@@ -1,13 +1,14 @@
-//! The protocol of the files in `connections/`, `tcp/` and `revised-tcp/`, which `.ci/promise tests`
-//! compiles with the old tests. be6c65e9, 4fd592d5 and ab1a507a wrote them with `explore`, or with
-//! `simulate_using` and no shrinking. Never regenerate them.
+//! The protocol of the files in `connections/`, `tcp/` and `revised-tcp/`. be6c65e9, 4fd592d5 and
+//! ab1a507a wrote them with `explore`, or with `simulate_using` and no shrinking. Never regenerate
+//! them.
 
 use splitbrain::simulate::SimulationConfig;
-use splitbrain::testing::assert_reproduces;
 use splitbrain::{
     Faults, Goal, Invariant, NodeId, Nothing, Outbox, Protocol, RecoveryConfig, Scenario,
     WithConnections, data, violated,
 };
+
+use super::answers::assert_answers;
 
 /// n0 and n1 count to four in turns. When their connection ends, n0 starts again, but only once.
 #[data(Saved)]
@@ -65,18 +66,15 @@ fn scenarios(connect: fn(Scenario<Count>, u16) -> Connected) -> [Connected; 5] {
 
 #[test]
 fn files_with_connections_reproduce() {
-    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../.ci/saved/connections");
-    assert_reproduces(folder, &scenarios(Scenario::with_connections));
+    assert_answers("connections", &scenarios(Scenario::with_connections), &[]);
 }
 
 #[test]
 fn files_with_tcp_reproduce() {
-    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../.ci/saved/tcp");
-    assert_reproduces(folder, &scenarios(Scenario::with_tcp));
+    assert_answers("tcp", &scenarios(Scenario::with_tcp), &[]);
 }
 
 #[test]
 fn files_with_revised_tcp_reproduce() {
-    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../.ci/saved/revised-tcp");
-    assert_reproduces(folder, &scenarios(Scenario::with_tcp));
+    assert_answers("revised-tcp", &scenarios(Scenario::with_tcp), &[]);
 }

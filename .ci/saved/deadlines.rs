@@ -1,11 +1,12 @@
-//! The protocol of the files in `deadlines/`, which `.ci/promise tests` compiles with the old tests.
-//! ab1a507a wrote them with `explore`, or with `simulate_using` and no shrinking. Never regenerate them.
+//! The protocol of the files in `deadlines/`. ab1a507a wrote them with `explore`, or with
+//! `simulate_using` and no shrinking. Never regenerate them.
 
 use splitbrain::simulate::SimulationConfig;
-use splitbrain::testing::assert_reproduces;
 use splitbrain::{
     Faults, Goal, Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, Units, data, violated,
 };
+
+use super::answers::assert_answers;
 
 /// n0 notifies n1 once, after this many seconds, or never.
 #[data(Saved)]
@@ -59,6 +60,5 @@ fn scenarios() -> [Scenario<Notify>; 4] {
 
 #[test]
 fn files_with_deadlines_reproduce() {
-    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../.ci/saved/deadlines");
-    assert_reproduces(folder, &scenarios());
+    assert_answers("deadlines", &scenarios(), &[]);
 }

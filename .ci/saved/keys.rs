@@ -1,18 +1,16 @@
-//! The models of the files in `keyed-system/`, `keyed-machine/` and `stateright/`, which
-//! `.ci/promise tests` compiles with the old tests. ab1a507a wrote them with `explore`, or with
-//! `simulate_using` and no shrinking. Never regenerate them.
+//! The models of the files in `keyed-system/`, `keyed-machine/` and `stateright/`. ab1a507a wrote
+//! them with `explore`, or with `simulate_using` and no shrinking. Never regenerate them.
 
 use std::collections::BTreeSet;
 
 use splitbrain::adapters::{Keyed, Machine, Replayed, StaterightSystem};
-use splitbrain::testing::assert_reproduces;
 use splitbrain::{
     Enabled, Fairness, Invariant, NodeId, Nothing, Outbox, Protocol, RecoveryConfig, Scenario,
     StateKey, Transitions, data, violated,
 };
 use stateright::{Model, Property};
 
-const SAVED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../.ci/saved");
+use super::answers::assert_answers;
 
 /// Three symmetric counters modulo 3.
 #[data(Saved)]
@@ -54,7 +52,7 @@ fn counters() -> [Scenario<Counters>; 3] {
 
 #[test]
 fn files_of_a_system_with_a_key_reproduce() {
-    assert_reproduces(format!("{SAVED}/keyed-system"), &counters());
+    assert_answers("keyed-system", &counters(), &[]);
 }
 
 /// A message of another crate. Files have only its key.
@@ -150,7 +148,7 @@ fn echoes() -> [Scenario<Echo>; 4] {
 
 #[test]
 fn files_of_machines_and_messages_with_keys_reproduce() {
-    assert_reproduces(format!("{SAVED}/keyed-machine"), &echoes());
+    assert_answers("keyed-machine", &echoes(), &[]);
 }
 
 /// A set of the numbers below 3, with either a safety or a liveness property.
@@ -204,5 +202,5 @@ fn members() -> [Scenario<StaterightSystem<Members>>; 3] {
 
 #[test]
 fn files_of_a_stateright_model_reproduce() {
-    assert_reproduces(format!("{SAVED}/stateright"), &members());
+    assert_answers("stateright", &members(), &[]);
 }

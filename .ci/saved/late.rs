@@ -1,8 +1,9 @@
-//! The protocol of the file in `late/`, which `.ci/promise tests` compiles with the old tests.
-//! ab1a507a wrote it with `check`, which recorded how many runs it took. Never regenerate it.
+//! The protocol of the file in `late/`. ab1a507a wrote it with `check`, which recorded how many
+//! runs it took. Never regenerate it.
 
-use splitbrain::testing::assert_reproduces;
 use splitbrain::{Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, Units, data, violated};
+
+use super::answers::assert_answers;
 
 const ROLLS: u8 = 12;
 
@@ -44,6 +45,5 @@ fn scenarios() -> [Scenario<Dice>; 1] {
 
 #[test]
 fn the_file_of_a_late_find_reproduces() {
-    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../.ci/saved/late");
-    assert_reproduces(folder, &scenarios());
+    assert_answers("late", &scenarios(), &[]);
 }

@@ -1,16 +1,14 @@
-//! The protocols of the files in `clocks/` and `documents/`, which `.ci/promise tests` compiles with
-//! the old tests. 4fd592d5 wrote them with `explore`, or with `simulate_using` and no shrinking.
-//! Never regenerate them.
+//! The protocols of the files in `clocks/` and `documents/`. 4fd592d5 wrote them with `explore`, or
+//! with `simulate_using` and no shrinking. Never regenerate them.
 
 use splitbrain::adapters::{Document, Documents, documents};
 use splitbrain::settings::Clocks;
 use splitbrain::simulate::SimulationConfig;
-use splitbrain::testing::assert_reproduces;
 use splitbrain::{
     Goal, Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, Units, data, violated,
 };
 
-const SAVED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../.ci/saved");
+use super::answers::assert_answers;
 
 /// Each node sends its time once, and expects that no message comes from the future.
 #[data(Saved)]
@@ -55,7 +53,7 @@ fn with_clocks() -> [Scenario<Stamps>; 3] {
 
 #[test]
 fn files_with_clocks_reproduce() {
-    assert_reproduces(format!("{SAVED}/clocks"), &with_clocks());
+    assert_answers("clocks", &with_clocks(), &[]);
 }
 
 /// A register in which the last write to arrive wins.
@@ -90,5 +88,5 @@ fn registers() -> [Scenario<Documents<Register>>; 2] {
 
 #[test]
 fn files_of_documents_reproduce() {
-    assert_reproduces(format!("{SAVED}/documents"), &registers());
+    assert_answers("documents", &registers(), &[]);
 }

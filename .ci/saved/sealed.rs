@@ -1,14 +1,14 @@
-//! The protocol of the files in `sealed/`, which `.ci/promise programs` compiles as a test of
-//! `splitbrain-process`. ab1a507a wrote them with `explore`, or with `simulate_using` and no shrinking.
-//! Never regenerate them.
+//! The protocol of the files in `sealed/`. ab1a507a wrote them with `explore`, or with
+//! `simulate_using` and no shrinking. Never regenerate them.
 
 use std::time::{Instant, SystemTime};
 
-use splitbrain::testing::assert_reproduces;
 use splitbrain::{
     Faults, Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, Units, data, violated,
 };
 use splitbrain_process::sealed::{Machine, Sealed};
+
+use super::answers::assert_answers;
 
 /// Returns entropy directly, because the hash function of `RandomState` may change with Rust.
 #[allow(unsafe_code, reason = "the standard library has no stable interface")]
@@ -95,6 +95,5 @@ fn sessions() -> [Scenario<Sessions>; 2] {
 
 #[test]
 fn files_of_sealed_machines_reproduce() {
-    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../../.ci/saved/sealed");
-    assert_reproduces(folder, &sessions());
+    assert_answers("sealed", &sessions(), &[]);
 }
