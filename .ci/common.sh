@@ -10,8 +10,8 @@ export MALLOC_CONF=thp:always,metadata_thp:always
 # These would let tests pass without checking, or change their size.
 unset GOLDENS PROPTEST_CASES SPLITBRAIN_BUDGET SPLITBRAIN_SEED TEST_SIZE
 
-# The versions that must keep working.
-versions=(012b93b 20bfb1f addace3 fd69410d 47712c29 98fb8e04 e3a112b7 be6c65e9 4fd592d5 ab1a507a)
+# The releases. The files of all must open, and the documented programs of the latest must work.
+versions=(012b93b 20bfb1f addace3 fd69410d 47712c29 98fb8e04 e3a112b7 be6c65e9 4fd592d5 ab1a507a 9a731913)
 latest=${versions[-1]}
 platforms=(x86_64-pc-windows-msvc aarch64-apple-darwin)
 
@@ -53,10 +53,9 @@ extract() { # version, folder, destination
     git archive "$1:$2" | tar -xm -C "$3"
 }
 
-# Wording may change, so the messages and golden files of old tests are not compared.
-ignore_wording() { # copy of golden.rs
-    sed -i '/^pub fn pin(/,/^}/c pub fn pin(_: &(impl Display + ?Sized)) {}' "$1"
-    sed -i '/^pub fn golden(/,/^}/c pub fn golden(_: &str, _: &str) {}' "$1"
+# Makes the edits that the accepted breaks require of released code.
+upgrade() { # files and folders...
+    find "$@" -name '*.rs' -exec sed -i -Ezf .ci/accepted-breaks.sed {} +
 }
 
 # Runs the tests that match the filters after `--`, and fails if a filter matches none.

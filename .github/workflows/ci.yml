@@ -54,6 +54,7 @@ jobs:
       - run: cargo run --locked --bin check-raft
       - run: cargo test --locked --no-fail-fast
 
+  # Lists the changes of visible items for the changelog, and does not fail on them.
   api:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
@@ -115,8 +116,9 @@ jobs:
           - install full servers systems deep guard planted speed
           - bugs deep-modes deep-sizes deep-random deep-tests
           - mutants benchmarks
-          - runtimes workloads languages tokio old-tests
+          - runtimes workloads languages tokio
           - projects adapters
+          - released
     steps:
       - uses: actions/checkout@v7
         with:

@@ -5,6 +5,7 @@
 //! protocol type adds about a second to the build of plain `cargo test`.
 
 mod architecture;
+mod breaks;
 mod catalog;
 mod check;
 mod counterexample;

@@ -1,0 +1,18 @@
+# The accepted breaks of programs that follow the docs of the latest release. `.ci/promise` and
+# `.ci/programs released` apply these edits to that release's code and commands, with `sed -Ez`.
+#
+# Each paragraph is one break. Its `Upgrade:` line must be in CHANGELOG.md, under "Upgrading" of the
+# first release there. Its edits do what that line tells a user to do.
+
+# Upgrade: The field `Scenario::storm` is private. Read it with `simulation_config()`, and set it with `simulation(config)`.
+s/(\w+)\.storm = ([^;]*);/\1 = \1.clone().simulation(\2);/g
+s/\.storm\.(answered|fault_kinds|lasts|progress)\b/.simulation_config().clone().\1/g
+
+# Upgrade: The field `SimulationConfig::kinds` is an `Option`. Read the kinds with `Scenario::simulated_faults`, and set them with `fault_kinds`.
+s/(\w+)\.storm\.kinds\.(\w+) = (\w+);/let kinds = FaultKinds { \2: \3, ..\1.simulated_faults() }; \1 = \1.clone().simulation(\1.simulation_config().clone().fault_kinds(kinds));/g
+
+# Upgrade: Replace `explore_within(time)` with `explore_using(&ExploreOptions::new().reduce(false).time(time))`.
+s/\.explore_within\(([^;]*)\);/.explore_using(\&splitbrain::explore::ExploreOptions::new().reduce(false).time(\1));/g
+
+# Upgrade: Replace `simulate_within(runs, seed, time)` with `simulate_using(&SimulationOptions::new(runs, seed).time(time))`.
+s/\.simulate_within\(([^;]*), ([^,;]*)\);/.simulate_using(\&splitbrain::testing::SimulationOptions::new(\1).time(\2));/g
