@@ -163,7 +163,6 @@ pub mod catalog;
 #[doc(hidden)]
 pub mod check;
 
-mod compat;
 // Only rustdoc sees the guide, so editing a page does not rebuild the crate. Its code blocks build
 // on each other, so they are not doctests.
 #[cfg(all(doc, not(doctest)))]
@@ -186,7 +185,7 @@ pub use splitbrain_macros::data;
 
 // The names needed to write and check a protocol.
 pub use invariants::{InvariantError, InvariantResult, violated};
-pub use protocol::cluster::Nodes;
+pub use protocol::cluster::{Nodes, World};
 pub use protocol::connections::WithConnections;
 pub use protocol::connections::handles::Connection;
 pub use protocol::cuts::{Connectivity, Cuts};
@@ -203,7 +202,7 @@ pub use protocol::transitions::small_set::SmallSet;
 pub use protocol::transitions::state_key::StateKey;
 pub use protocol::transitions::storage::StateStorage;
 pub use protocol::transitions::{Enabled, Transitions};
-pub use protocol::{ClientId, NodeId, Nothing, Outbox, Protocol, Summary, Terms};
+pub use protocol::{ClientId, NodeId, Nothing, Outbox, Protocol, Saved, Summary, Terms};
 pub use scenario::budget::Faults;
 pub use scenario::invariant::{Goal, Invariant, InvariantKind, Observed, Violation};
 pub use scenario::recovery::RecoveryConfig;
@@ -211,10 +210,7 @@ pub use scenario::refinement::Mapping;
 pub use scenario::responses::Obligations;
 pub use scenario::temporal::Temporal;
 pub use scenario::verdict::{Evidence, Omission, Verdict};
-pub use scenario::{Scenario, To};
-
-#[doc(hidden, no_inline)]
-pub use compat::root::*;
+pub use scenario::{Clocks, Scenario, To};
 
 // Used by the code that `#[data(Compact)]` generates.
 #[doc(hidden)]
@@ -229,8 +225,6 @@ pub mod compact {
 /// in [`Replayed`](adapters::Replayed). [`log_invariants`](adapters::log_invariants) checks a
 /// replicated log, and [`documents`](adapters::documents) a CRDT.
 pub mod adapters {
-    #[doc(hidden, no_inline)]
-    pub use crate::compat::adapters::*;
     pub use crate::protocol::adapters::{Keyed, Machine, Replayed};
     #[cfg(feature = "stateright")]
     pub use crate::protocol::transitions::from_stateright::{
@@ -244,10 +238,7 @@ pub mod adapters {
 }
 
 /// Byzantine nodes; see [`Scenario::with_byzantine`].
-#[doc(alias = "liars")]
 pub mod byzantine {
-    #[doc(hidden, no_inline)]
-    pub use crate::compat::byzantine::*;
     pub use crate::protocol::byzantine::{ByzantineState, TimerOrForgery, WithByzantine, honest};
 }
 
@@ -263,8 +254,6 @@ pub mod connections {
 /// Types for the less common settings of a [`Scenario`]: timer bounds, clocks, client scripts and
 /// state constraints.
 pub mod settings {
-    #[doc(hidden, no_inline)]
-    pub use crate::compat::settings::*;
     pub use crate::protocol::time::Delay;
     pub use crate::scenario::budget::{Bound, TimerBound};
     pub use crate::scenario::invariant::{DETERMINISTIC, NO_PANIC};
@@ -276,8 +265,6 @@ pub mod settings {
 
 /// Lower-level types: global states, messages in flight, replay, and progress observers.
 pub mod engine {
-    #[doc(hidden, no_inline)]
-    pub use crate::compat::engine::*;
     pub use crate::observer::{DiskUse, NoObserver, Observer, Progress};
     #[doc(hidden)]
     pub use crate::protocol::activity::{Activity, Transfer};

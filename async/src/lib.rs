@@ -68,7 +68,6 @@ mod backtrace;
 mod blocking;
 mod budget;
 mod caveats;
-mod compat;
 mod deviations;
 mod idle;
 mod isolate;
@@ -95,8 +94,6 @@ mod watchdog;
 
 #[doc(hidden)]
 pub use ::tokio as its;
-#[doc(hidden, no_inline)]
-pub use compat::*;
 pub use merge::MergeTable;
 pub use process::Process;
 pub use protocol::{Async, Ends};

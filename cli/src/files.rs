@@ -79,7 +79,7 @@ fn output_paths(command: &Command) -> Vec<PathBuf> {
         if flags.print_plan {
             return Vec::new();
         }
-        vec![flags.long.report.clone(), flags.long.campaign.clone(), file_in(&flags.corpus)]
+        vec![flags.long.report.clone(), flags.long.campaign.clone()]
     };
     let files = match command {
         Command::Simulate(simulate) => simulation(&simulate.flags),
@@ -96,7 +96,7 @@ fn output_paths(command: &Command) -> Vec<PathBuf> {
         Command::GenTests(flags) => vec![Some(flags.out.join("any"))],
         Command::List(flags) => vec![flags.markdown.clone()],
         Command::Bugs(flags) => {
-            let tables = [&flags.markdown, &flags.hits, &flags.guidance].map(Clone::clone);
+            let tables = [&flags.markdown, &flags.hits].map(Clone::clone);
             [file_in(&flags.save)].into_iter().chain(tables).collect()
         }
         Command::Show(_)

@@ -29,7 +29,6 @@ mod arguments;
 pub mod benchmarks;
 mod campaign_file;
 mod commands;
-mod compat;
 mod files;
 mod parameters;
 mod play;
@@ -48,8 +47,6 @@ use splitbrain::Scenario;
 use splitbrain::catalog::{Catalog, Scenarios};
 use splitbrain::engine::Saved;
 
-#[doc(hidden, no_inline)]
-pub use compat::root::*;
 use session::Session;
 
 /// What the repository's programs, benchmarks and tests share.

@@ -40,9 +40,6 @@ pub mod exit {
         let severity = |code: u8| order.iter().position(|known| *known == code);
         if severity(a) >= severity(b) { a } else { b }
     }
-
-    #[doc(hidden, no_inline)]
-    pub use crate::compat::exit::*;
 }
 
 /// Returns the exit code of a verdict. A check that misses an enabled bug is inconclusive.

@@ -104,7 +104,6 @@
 
 mod agreement;
 mod causal_order;
-mod compat;
 mod durability;
 mod happened_before;
 pub mod interrupt;
@@ -122,8 +121,6 @@ mod validity;
 
 pub use agreement::Agreement;
 pub use causal_order::CausalOrder;
-#[doc(hidden, no_inline)]
-pub use compat::root::*;
 pub use durability::Durability;
 pub use happened_before::HappenedBefore;
 pub use isolation::{

@@ -4,7 +4,7 @@
 mod common;
 
 use common::{build, trace_via_waypoints};
-use splitbrain::explain::{Kind, RenderedTrace};
+use splitbrain::explain::{RenderedTrace, StepKind};
 use splitbrain::{NodeId, Nodes, Scenario};
 use splitbrain_models::election::randomized::{Lot, Member, Stance};
 use splitbrain_models::election::{Election, ElectionModel, Standing, State};
@@ -136,7 +136,7 @@ fn agreed(nodes: &Nodes<Election>, count: usize) -> bool {
 
 /// Formats the numbers of steps and messages in a trace, counted from its crash if it has one.
 fn cost(trace: &RenderedTrace) -> String {
-    let crash = trace.steps.iter().position(|step| step.kind == Kind::Crash);
+    let crash = trace.steps.iter().position(|step| step.kind == StepKind::Crash);
     let steps = &trace.steps[crash.unwrap_or(0)..];
     let messages: usize = steps.iter().map(|step| step.sends.len()).sum();
     format!("{:>5}   {messages:>8}", steps.len())

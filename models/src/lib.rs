@@ -27,7 +27,6 @@ mod formatting;
 
 pub mod chain;
 pub mod clocks;
-mod compat;
 pub mod crdt;
 pub mod crdt_store;
 pub mod election;

@@ -19,9 +19,7 @@ use crate::report::{
 use crate::scenario::verdict::Omission;
 use crate::shrink::Effort;
 use crate::simulate::plan::injectable::not_injected;
-use crate::simulate::{
-    Campaign, Entry, EntryError, PacedRuns, Plan, PlanError, Plans, Sampler, plan_under,
-};
+use crate::simulate::{Campaign, PacedRuns, Plan, PlanError, Plans, Sampler, plan_under};
 use crate::system::untyped::{AnyScenario, Codec, TypedCodec};
 
 /// A request for one scenario of a model. Anything that is not given has its default.
@@ -52,9 +50,6 @@ pub enum Error {
     /// A fault plan cannot be parsed, or does not match the scenario.
     #[error(transparent)]
     Plan(#[from] PlanError),
-    /// A corpus entry cannot be parsed, or does not match the scenario.
-    #[error(transparent)]
-    Entry(#[from] EntryError),
     /// A trace cannot be shrunk.
     #[error("there is nothing to shrink: {0}; `splitbrain replay` says what became of the trace")]
     NothingToShrink(String),
@@ -224,8 +219,7 @@ pub trait AnyModel: Send + Sync {
     /// reason `reason`. Nothing is run, so failures are reported without their steps.
     ///
     /// # Errors
-    /// The request does not match the model, or the saved results are inconsistent. The default
-    /// implementation always fails with `reason`.
+    /// The request does not match the model, or the saved results are inconsistent.
     fn report_saved(
         &self,
         request: &Request,
@@ -233,19 +227,7 @@ pub trait AnyModel: Send + Sync {
         reason: &str,
         observer: &mut dyn Observer,
     ) -> Result<SimulateReport, Error> {
-        self.as_it_stood(request, campaign, reason, observer)
-    }
-
-    // Each new name calls its former name, which an implementation may have overridden.
-    #[doc(hidden)]
-    fn as_it_stood(
-        &self,
-        _request: &Request,
-        _campaign: &Campaign,
-        reason: &str,
-        _observer: &mut dyn Observer,
-    ) -> Result<SimulateReport, Error> {
-        Err(Error::Scenario(reason.to_string()))
+        operations::report_saved(self.itself(), request, campaign, reason, observer)
     }
 
     /// Returns the fault plan of run number `run` for `seed`.
@@ -263,14 +245,6 @@ pub trait AnyModel: Send + Sync {
     /// The request does not match the model, or the text is not a valid plan for the scenario.
     fn read_plan(&self, request: &Request, text: &str) -> Result<Plan, Error> {
         Ok(Plan::from_toml_for(text, &build_requested(self.itself(), request)?)?)
-    }
-
-    /// Parses an entry of a corpus.
-    ///
-    /// # Errors
-    /// The request does not match the model, or the text is not a valid entry for the scenario.
-    fn read_entry(&self, request: &Request, text: &str) -> Result<Entry, Error> {
-        Ok(Entry::from_toml_for(text, &build_requested(self.itself(), request)?)?)
     }
 
     /// Replays a saved counterexample, optionally with its bug disabled. `file_name` names the file in
@@ -307,11 +281,6 @@ pub trait AnyModel: Send + Sync {
     /// # Errors
     /// The text is not a valid counterexample of this model.
     fn reserialize(&self, text: &str, file_name: &str) -> Result<String, Error> {
-        self.saved_again(text, file_name)
-    }
-
-    #[doc(hidden)]
-    fn saved_again(&self, text: &str, file_name: &str) -> Result<String, Error> {
         Ok(parse(text, file_name, &*self.itself().codec())?.text()?)
     }
 
@@ -320,11 +289,6 @@ pub trait AnyModel: Send + Sync {
     /// # Errors
     /// The text is not a valid counterexample of this model.
     fn render(&self, text: &str, file_name: &str) -> Result<RenderedTrace, Error> {
-        self.story(text, file_name)
-    }
-
-    #[doc(hidden)]
-    fn story(&self, text: &str, file_name: &str) -> Result<RenderedTrace, Error> {
         let (file, scenario) = restore(self.itself(), text, file_name)?;
         Ok(file.render(&scenario))
     }
@@ -465,15 +429,6 @@ impl<M: Model> AnyModel for M {
     }
     fn codec(&self) -> Box<dyn Codec> {
         Box::new(TypedCodec(self.adapter()))
-    }
-    fn as_it_stood(
-        &self,
-        request: &Request,
-        campaign: &Campaign,
-        reason: &str,
-        observer: &mut dyn Observer,
-    ) -> Result<SimulateReport, Error> {
-        operations::report_saved(self, request, campaign, reason, observer)
     }
 }
 

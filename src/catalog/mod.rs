@@ -28,8 +28,6 @@ use crate::protocol::{Protocol, Saved};
 use crate::scenario::Scenario;
 use crate::util::lists::collect_by_insert;
 
-#[doc(hidden, no_inline)]
-pub use crate::compat::catalog::*;
 pub use crate::system::untyped::Adapter;
 pub use crate::util::names::choose_among;
 pub use any::{AnyModel, Catalog, Error, Request};

@@ -60,7 +60,7 @@ impl dyn AnyModel + '_ {
     /// and the observer's reason if it stopped the shard.
     ///
     /// # Errors
-    /// The request does not match the model, the campaign is guided, or it cannot resume from its
+    /// The request does not match the model, or it cannot resume from its
     /// saved results.
     pub fn run_shard(
         &self,

@@ -19,8 +19,6 @@ mod type_mismatch;
 // Re-exported so that users can build stimuli and responses without their own dependency.
 pub use serde_json;
 
-#[doc(hidden, no_inline)]
-pub use crate::compat::conformance::*;
 pub use exchange::{Outgoing, Response, Stimulus, log_of};
 pub use fields::Difference;
 pub use log_check::check_log;

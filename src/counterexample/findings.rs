@@ -18,6 +18,7 @@ use crate::simulate::campaign::sequel::Sequel;
 use crate::simulate::{FailedRun, Plans, Rerun, RunId, Simulation, StallKind};
 use crate::system::LivenessViolation;
 use crate::system::untyped::{AnyScenario, AnyStep};
+use crate::util::words::to_strings;
 
 /// Returns the counterexamples of the first `max` violations of a search that are confirmed.
 /// `searched` is the scenario of that search.
@@ -67,7 +68,8 @@ fn finish_found(
     // But inputs that it has taken from a strategy can be simplified.
     if explored.begun_at == 0 && !is_reduced && searched.scripts_from_strategy().is_none() {
         if is_shortest(found, explored, searched, observer) {
-            candidate.minimality = Minimality::Shortest { within: searched.in_words() };
+            candidate.minimality =
+                Minimality::Shortest { within: to_strings(&searched.exploration_bounds()) };
         }
         return finish(candidate, given, None, observer);
     }

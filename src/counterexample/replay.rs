@@ -118,7 +118,6 @@ impl<P: Protocol> Counterexample<P> {
     }
 
     /// Renders the trace. For a run, only the end is shown in full.
-    #[doc(alias("story"))]
     pub fn render(&self, scenario: &Scenario<P>) -> RenderedTrace {
         match &self.run {
             Some(run) => render_run(scenario, run, &self.invariant),

@@ -45,8 +45,6 @@ use crate::scenario::Scenario;
 use crate::simulate::Rerun;
 use crate::system::untyped::untyped_steps;
 
-#[doc(hidden, no_inline)]
-pub use crate::compat::explain::*;
 pub use compact::CompactDiagram;
 pub use highlights::Highlights;
 pub(crate) use itf::unrecovered_to_itf;

@@ -56,8 +56,6 @@ use crate::system::untyped::{AnyScenario, typed_steps};
 pub(crate) use distinct::add_counterexamples;
 pub(crate) use reduction::reducible_part;
 
-#[doc(hidden, no_inline)]
-pub use crate::compat::explore::*;
 pub use estimate::estimate;
 pub use limits::{Fingerprint, Limits};
 pub use options::ExploreOptions;

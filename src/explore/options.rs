@@ -83,7 +83,6 @@ impl ExploreOptions {
 
     /// Stops [`Scenario::explore_using`], as inconclusive, after `time` on the wall clock. Functions
     /// that take an [`Observer`] leave the time to it.
-    #[doc(alias = "explore_within")]
     pub fn time(mut self, time: Duration) -> Self {
         self.time = time;
         self

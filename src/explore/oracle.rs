@@ -20,9 +20,6 @@ use crate::protocol::{Protocol, Step};
 use crate::scenario::Scenario;
 use crate::system::{SearchState, Start, replay};
 
-#[doc(hidden, no_inline)]
-pub use crate::compat::oracle::*;
-
 /// The name of the property under which Stateright reports a violation.
 const INVARIANTS: &str = "every invariant holds";
 

@@ -21,9 +21,6 @@ use crate::system::{
     Answer, LastStep, Observations, SearchState, Start, Unaccepted, UnchangedMonitors,
 };
 
-#[doc(hidden, no_inline)]
-pub use crate::compat::reference::*;
-
 /// Each transition copies a global state, which outweighs all else.
 pub(super) const WEIGHTS: Weights = Weights { transition: 20, state: 0 };
 

@@ -144,7 +144,7 @@ impl Symmetry {
 
 /// How a search handled obsolete messages: those that [`Protocol::ignores`] declares to have no
 /// further effect.
-#[doc(alias = "obsolete_messages", alias = "DeadMail")]
+#[doc(alias = "obsolete_messages")]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ObsoleteMessages {

@@ -56,8 +56,6 @@ pub use self::long_run::RunWindow;
 pub use self::view::{
     BlockedMessage, BuggyStep, Card, Effect, FoundPath, Menu, PossibleStep, Recording, View,
 };
-#[doc(hidden, no_inline)]
-pub use crate::compat::play::*;
 pub use crate::explain::Highlights;
 pub use crate::protocol::asides::{remark, show_lost};
 pub use crate::protocol::label::Label;

@@ -91,7 +91,6 @@ impl<R: Data> Disk<R> {
 
     /// Discards the first `records` records, for example after a checkpoint. The change is durable
     /// immediately, like deleting a file.
-    #[doc(alias = "let_go")]
     pub fn discard_prefix(&mut self, records: usize) {
         let records = records.min(self.records.len());
         self.records.drain(..records);

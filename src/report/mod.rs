@@ -34,9 +34,7 @@ use crate::protocol::{Protocol, Saved};
 use crate::scenario::verdict::{Evidence, Verdict};
 use crate::scenario::{Invariant, Scenario};
 use crate::shrink::{EarlyStop, Effort, Minimality, Stage};
-use crate::simulate::{
-    Campaign, DistinctFailure, Failure, Guided, Measured, Simulation, StallKind, Tally,
-};
+use crate::simulate::{Campaign, DistinctFailure, Failure, Measured, Simulation, StallKind, Tally};
 use crate::system::CheckedBy;
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyScenario, untyped_steps};
@@ -107,8 +105,8 @@ impl SystemReport {
             scenario: scenario.name.clone(),
             bug: scenario.bug.clone(),
             parameters: scenario.parameters.clone(),
-            bounds: scenario.in_words(),
-            assumptions: scenario.runs_in_words(),
+            bounds: to_strings(&scenario.exploration_bounds()),
+            assumptions: to_strings(&scenario.simulation_bounds()),
             only: None,
             invariants: scenario.invariants.iter().map(invariant).collect(),
             goals: scenario
@@ -278,9 +276,6 @@ pub struct SimulateReport {
     /// The latency and availability that clients saw, if measured.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub measured: Option<Measured>,
-    /// Statistics of the corpus, if there was one.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub guided: Option<Guided>,
     /// The first failed run.
     pub failure: Option<FailureReport>,
     /// The first failed run of each other kind.
@@ -299,12 +294,12 @@ pub struct FailureReport {
     pub reason: String,
     /// The number of failed runs of the same kind, including this one.
     pub alike: u64,
-    /// The run's seed: that of its campaign, or of the campaign that added it to the corpus.
+    /// The seed of the run's campaign.
     #[serde(skip)]
     pub seed: u64,
     /// Its fault plan, as a timeline.
     pub plan: String,
-    /// Its fault plan in TOML, if the seed may not reproduce it: with a corpus, or real programs.
+    /// Its fault plan in TOML, for real programs, whose seed may not reproduce it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub toml: Option<String>,
     /// The number of steps, or 0 if it is no longer known.
@@ -369,7 +364,7 @@ impl SimulateReport {
             {
                 notes.extend(early_timeout::early_timeout_note(&found.scenario, &found.file.steps));
             }
-            let has_toml = campaign.guided.is_some() || scenario.runs_programs();
+            let has_toml = scenario.runs_programs();
             let report = failure_report(scenario, failure, finished, observer);
             let toml = has_toml.then(|| failure.plan.to_toml());
             failures.push(FailureReport { toml, ..report });
@@ -393,14 +388,9 @@ impl SimulateReport {
             untested: to_strings(
                 &limitations::simulated_facts(scenario, campaign, simulated).notes,
             ),
-            // With a corpus, a run's offset does not give its number.
-            unserved: simulated
-                .one_unserved
-                .filter(|_| campaign.guided.is_none())
-                .map(|before| campaign.first + before),
+            unserved: simulated.one_unserved.map(|before| campaign.first + before),
             digest: format!("{:016x}", simulated.digest),
             measured: Measured::of(&scenario.storm, &simulated.measures),
-            guided: simulated.guided.clone(),
             failure: failures.next(),
             other_failures: failures.collect(),
         }

@@ -309,16 +309,4 @@ impl<P: Protocol> Scenario<P> {
     pub fn bound_in_words(&self, bound: Bound) -> String {
         self.assumption(bound).to_string()
     }
-
-    /// Describes the [bounds of a simulation](Scenario::simulation_bounds), one per line.
-    #[doc(hidden)]
-    pub fn runs_in_words(&self) -> Vec<String> {
-        to_strings(&self.simulation_bounds())
-    }
-
-    /// Describes the [bounds of an exploration](Scenario::exploration_bounds), one per line.
-    #[doc(hidden)]
-    pub fn in_words(&self) -> Vec<String> {
-        to_strings(&self.exploration_bounds())
-    }
 }

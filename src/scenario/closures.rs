@@ -91,20 +91,6 @@ impl<P: Protocol> Invariant<P> {
             .with_id(predicate)
     }
 
-    /// Like [`recovers_despite_loss`](Self::recovers_despite_loss), for closures that [capture](crate::Invariant#capturing-variables).
-    #[doc(hidden)]
-    pub fn recovers_despite_loss_capturing(
-        name: &str,
-        description: &str,
-        config: RecoveryConfig,
-        recovered: impl Fn(&P, &Nodes<P>) -> InvariantResult + Send + Sync + 'static,
-    ) -> Invariant<P> {
-        let predicate = FunctionId::of(&recovered);
-        let rules = RecoveryRules { despite_loss: true, ..RecoveryRules::new(config) };
-        Invariant::new(name, description, Scope::Recovers(rules, Arc::new(recovered)))
-            .with_id(predicate)
-    }
-
     /// Like [`stabilizes`](Self::stabilizes), for closures that [capture](crate::Invariant#capturing-variables).
     ///
     /// # Panics

@@ -30,7 +30,6 @@ impl<P: Protocol> Scenario<P> {
             timers: Vec::new(),
             patience: Vec::new(),
             lanes: Vec::new(),
-            asked_once: false,
             offered: None,
             faults: Faults::NONE,
             may_crash: None,

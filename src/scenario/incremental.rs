@@ -17,7 +17,6 @@ impl<P: Protocol> Invariant<P> {
     /// # Panics
     /// If the invariant was not created with [`Invariant::node`] or [`Invariant::nodes`]. A run
     /// panics if it finds that a `true` was wrong.
-    #[doc(alias = "still")]
     pub fn incremental(self, check: fn(&P, &Nodes<P>, NodeId) -> bool) -> Invariant<P> {
         self.with_incremental(CheckFactory::new(check))
     }

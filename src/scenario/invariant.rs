@@ -368,18 +368,6 @@ impl<P: Protocol> Invariant<P> {
         Invariant::new(name, description, Scope::Recovers(rules, Arc::new(recovered)))
     }
 
-    /// Superseded by [`despite_loss`](Invariant::despite_loss).
-    #[doc(hidden)]
-    pub fn recovers_despite_loss(
-        name: &str,
-        description: &str,
-        config: RecoveryConfig,
-        recovered: fn(&P, &Nodes<P>) -> InvariantResult,
-    ) -> Invariant<P> {
-        let rules = RecoveryRules { despite_loss: true, ..RecoveryRules::new(config) };
-        Invariant::new(name, description, Scope::Recovers(rules, Arc::new(recovered)))
-    }
-
     /// Creates a liveness property: faults may stop at any moment, and on *every* schedule from
     /// then on, `stable` must eventually become true and stay true. A violation is a run that ends
     /// while it is false, or a loop in which it is false again and again.
@@ -446,7 +434,6 @@ impl<P: Protocol> Invariant<P> {
     /// If the invariant is of another kind.
     #[must_use]
     #[track_caller]
-    #[doc(alias = "recovers_despite_loss")]
     pub fn despite_loss(mut self) -> Invariant<P> {
         self.recovery_rules_mut("despite_loss").despite_loss = true;
         self

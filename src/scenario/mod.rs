@@ -137,10 +137,6 @@ pub struct Scenario<P: Protocol> {
     /// The client scripts. Each client sends its inputs in order, concurrently with the others.
     #[doc(hidden)]
     pub lanes: Vec<ClientScript<P>>,
-    /// Set by the deprecated `lane`: simulated clients send each input once, unless
-    /// [`SimulationConfig::repeats`] is set.
-    #[doc(hidden)]
-    pub asked_once: bool,
     /// The input guard, if any; see [`Scenario::input_guard`].
     #[doc(hidden)]
     pub offered: Option<InputGuard<P>>,

@@ -70,7 +70,6 @@ pub enum ReplicaEvent {
 impl Replica {
     /// Emits an event for each change since `before`: a new leadership, and newly committed
     /// entries. Call it at the end of each handler.
-    #[doc(alias = "tell")]
     pub fn emit_changes<P: Protocol<Event = ReplicaEvent>>(
         &self,
         before: &Replica,

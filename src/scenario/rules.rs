@@ -8,7 +8,6 @@ use crate::protocol::{InFlightRef, Node, NodeId, Nodes, Protocol, Rules, Span, U
 use crate::scenario::{Scenario, TimerBound};
 
 /// An input guard: the condition under which a client may send an input.
-#[doc(alias = "Offered")]
 #[derive(Clone)]
 pub enum InputGuard<P: Protocol> {
     /// Reads all nodes; see [`Scenario::input_guard`].
@@ -67,7 +66,6 @@ impl<P: Protocol> Timers<P> {
 }
 
 /// A timing assumption; see [`Scenario::timers_wait_for`].
-#[doc(alias = "Patience")]
 #[derive(Clone)]
 pub struct TimingAssumption<P: Protocol> {
     /// The description, which is printed with every verdict.
@@ -79,7 +77,6 @@ pub struct TimingAssumption<P: Protocol> {
 }
 
 /// The script of one client; see [`Scenario::client`].
-#[doc(alias = "Lane")]
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ClientScript<P: Protocol> {
     /// The inputs in order, each with its target.
@@ -126,7 +123,6 @@ impl Clocks {
 }
 
 /// A state constraint; see [`Scenario::constraint`].
-#[doc(alias = "Boundary")]
 #[derive(Clone)]
 pub struct StateConstraint<P: Protocol> {
     /// The description, which is printed with every verdict.

@@ -16,7 +16,7 @@ pub type Count<P> = (&'static str, fn(&<P as Protocol>::Event) -> bool);
 ///
 /// A run has two phases. In the *fault phase*, random faults are injected. In the *recovery phase*,
 /// the faults have stopped and the [progress goal](SimulationConfig::progress) must be reached.
-#[doc(alias("nemesis", "Storm"))]
+#[doc(alias = "nemesis")]
 #[derive(Clone, Debug)]
 pub struct SimulationConfig<P: Protocol> {
     /// The maximum length of the fault phase. Runs with a high request rate are shorter, down to a
@@ -417,6 +417,6 @@ impl<P: Protocol> Scenario<P> {
         let config = &self.storm;
         !self.generates_requests()
             && !self.waits_without_retries()
-            && config.repeats.unwrap_or(!self.asked_once && !self.has_explicit_kinds())
+            && config.repeats.unwrap_or(!self.has_explicit_kinds())
     }
 }

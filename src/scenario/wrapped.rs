@@ -39,7 +39,6 @@ impl<P: Protocol> Scenario<P> {
             timers: map_vec(&self.timers, lift_rule),
             patience: Vec::new(),
             lanes: map_vec(&self.lanes, |script| ClientScript { inputs: script.inputs.clone() }),
-            asked_once: self.asked_once,
             offered: None,
             faults: self.faults,
             may_crash: self.may_crash,

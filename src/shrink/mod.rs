@@ -49,8 +49,6 @@ mod trace;
 mod values;
 mod windows;
 
-#[doc(hidden, no_inline)]
-pub use crate::compat::shrink::*;
 pub use fix_status::FixStatus;
 pub use run::ShrunkRun;
 pub(crate) use trace::{Source, shrink_trace};

@@ -14,6 +14,7 @@ use crate::system::starts::{has_at_most_starts, initial_step_count};
 use crate::system::untyped::{
     AnyAct, AnyProtocol, AnyScenario, AnyStep, AnyTimerRule, AnyTimers, Value,
 };
+use crate::util::words::to_strings;
 
 /// The longest trace that a search with other requests has a chance to shorten.
 const MAX_LEN_FOR_REQUESTS: usize = 20;
@@ -133,7 +134,7 @@ pub(super) fn shorter(shrinker: &mut TraceShrinker<'_>) -> Minimality {
     let is_complete = found.exhausted && !found.evidence.omitted.iter().any(is_cut_off);
     let same = |invariant: &str| invariant == shrinker.violation.invariant;
     let shorter = found.found.into_iter().find(|found| same(&found.invariant));
-    let within = bounded.in_words();
+    let within = to_strings(&bounded.exploration_bounds());
     match shorter {
         Some(found) if found.trace.len() < shrinker.failing.len() => {
             // The reason may be another one in the full scenario, where the trace is replayed.

@@ -241,7 +241,7 @@ impl<P: Protocol> World<P> {
 
     /// Returns whether the system is quiescent: no message is in flight to a node that is up.
     /// [Deferred](Protocol::defers) messages count as in flight.
-    #[doc(alias = "quiescent", alias = "is_quiet")]
+    #[doc(alias = "quiescent")]
     pub fn is_quiescent(&self) -> bool {
         self.nodes.iter().zip(&self.mail).all(|(node, mailbox)| !node.up || mailbox.is_empty())
     }

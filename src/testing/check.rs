@@ -370,7 +370,7 @@ fn run_check(
     let has_known = report.known.iter().any(|known| known.first.is_some());
     let pass = PassReport {
         summary: report.summary,
-        bounds: scenario.in_words(),
+        bounds: to_strings(&scenario.exploration_bounds()),
         further,
         has_known,
         warnings,

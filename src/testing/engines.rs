@@ -25,6 +25,7 @@ use crate::testing::memory::cores;
 use crate::testing::outcome::{Details, FinishedFinding, Outcome, Source};
 use crate::testing::progress::TestObserver;
 use crate::testing::{CheckSize, Checked, LimitReached, SimulationOptions};
+use crate::util::words::to_strings;
 
 /// The time limit for shrinking if steps are costly. The default budget ends long before it.
 const COSTLY_SHRINK_LIMIT: Duration = Duration::from_secs(600);
@@ -51,17 +52,7 @@ impl<P: Protocol> Scenario<P> {
     where
         P: Saved,
     {
-        self.explore_within(Duration::MAX)
-    }
-
-    /// Superseded by [`ExploreOptions::time`].
-    #[track_caller]
-    #[doc(hidden)]
-    pub fn explore_within(&self, time: Duration) -> Checked<P>
-    where
-        P: Saved,
-    {
-        self.explore_using(&ExploreOptions::new().reduce(false).time(time))
+        self.explore_using(&ExploreOptions::new().reduce(false))
     }
 
     /// Like [`explore`](Scenario::explore), with options. By default they reduce the search, which
@@ -97,17 +88,7 @@ impl<P: Protocol> Scenario<P> {
     where
         P: Saved,
     {
-        self.simulate_within(runs, seed, Duration::MAX)
-    }
-
-    /// Superseded by [`SimulationOptions::time`].
-    #[track_caller]
-    #[doc(hidden)]
-    pub fn simulate_within(&self, runs: u64, seed: u64, time: Duration) -> Checked<P>
-    where
-        P: Saved,
-    {
-        self.simulate_using(&SimulationOptions::new(runs, seed).time(time))
+        self.simulate_using(&SimulationOptions::new(runs, seed))
     }
 
     /// Like [`simulate`](Scenario::simulate), with settings such as the budget for shrinking and
@@ -342,14 +323,14 @@ impl AnyScenario {
             }
         };
 
-        let mut items = self.runs_in_words();
+        let mut items = to_strings(&self.simulation_bounds());
         let kinds = tally.occurred().describe();
         items.push(format!("{fault_phase}: {kinds}{recovery_phase}"));
         format!("{name}, simulated: {}", list_bounds(self, &items))
     }
 
     fn headline(&self) -> String {
-        format!("{}: {}", self.name, list_bounds(self, &self.in_words()))
+        format!("{}: {}", self.name, list_bounds(self, &to_strings(&self.exploration_bounds())))
     }
 }
 

@@ -16,6 +16,7 @@ use crate::testing::files::{
     KeptFolder, keep_command, kept_folder, save, save_timeline, save_views,
 };
 use crate::testing::progress::TestObserver;
+use crate::util::words::to_strings;
 use crate::util::words::{pluralize, printable};
 
 /// The time that drawing has even after a check with a shorter limit.
@@ -133,7 +134,11 @@ fn heading(scenario: &AnyScenario, file: &Counterexample, rendered: &RenderedTra
         );
     } else {
         let minimality = match &file.minimality {
-            Minimality::Shortest { within } if *within == scenario.in_words() => "shortest",
+            Minimality::Shortest { within }
+                if *within == to_strings(&scenario.exploration_bounds()) =>
+            {
+                "shortest"
+            }
             other => other.describe(&[]),
         };
         let length = rendered

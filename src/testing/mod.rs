@@ -48,8 +48,6 @@ pub use watch::LimitWatcher;
 
 pub use crate::check::report::CheckSize;
 pub use crate::check::warnings::{Warning, WarningKind};
-#[doc(hidden, no_inline)]
-pub use crate::compat::testing::*;
 #[doc(hidden)]
 pub use crate::observer::LimitReached;
 pub use crate::report::Recheck;

@@ -58,7 +58,6 @@ impl SimulationOptions {
     /// Stops after this time on the wall clock, even in the middle of a run. The verdict is then
     /// inconclusive, unless a run has failed; its counterexample is shrunk only for the time that
     /// remains.
-    #[doc(alias("time_limit", "simulate_within"))]
     pub fn time(self, time: Duration) -> Self {
         SimulationOptions { time_limit: time, ..self }
     }

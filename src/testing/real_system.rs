@@ -14,7 +14,7 @@ impl<P: Saved> Scenario<P> {
     ///
     /// # Panics
     /// If the log cannot be read.
-    #[doc(alias("follow", "trace validation", "conforms"))]
+    #[doc(alias("trace validation", "conforms"))]
     #[track_caller]
     pub fn check_log(&self, log: &Log) -> LogReport {
         let mut observer = TestObserver::new(&self.name);

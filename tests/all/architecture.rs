@@ -88,16 +88,7 @@ fn only_the_public_names_and_the_guide_are_outside_the_folders() {
     let mut files = sources("src");
     files.retain(|(path, _)| path.matches('/').count() == 1);
     let paths = Vec::from_iter(files.iter().map(|(path, _)| path.as_str()));
-    assert_eq!(paths, ["src/compat.rs", "src/guide.rs", "src/lib.rs"]);
-}
-
-#[test]
-fn the_engine_only_re_exports_its_former_names() {
-    for (path, code) in sources("src") {
-        for line in code.lines().filter(|line| line.contains("compat::")) {
-            assert!(line.trim_start().starts_with("pub use "), "{path}: {line}");
-        }
-    }
+    assert_eq!(paths, ["src/guide.rs", "src/lib.rs"]);
 }
 
 /// Returns the first name of each path that follows `prefix`, also within braces.
@@ -347,42 +338,4 @@ fn the_rules_for_clusters_read_only_plain_data() {
     let users =
         with_words(&sources("crates/cluster/src/audit"), &["AuditedStep", "Machine", "Packet"]);
     assert_eq!(users, ["crates/cluster/src/audit/step.rs"]);
-}
-
-/// Returns the public enums and structs in formatted code that could never gain a variant or field.
-fn exhaustive_types(code: &str) -> Vec<&str> {
-    let items = ["\npub enum ", "\npub struct "].into_iter().flat_map(|it| code.match_indices(it));
-    let names = items.filter_map(|(start, keyword)| {
-        let attributes = code[..start].rsplit("\n\n").next()?;
-        let item = &code[start + keyword.len()..];
-        let head = item.lines().next()?;
-        let has_private_field = if head.ends_with(';') {
-            head.contains('(') && !head.contains("(pub ")
-        } else {
-            let lines = item.lines().take_while(|line| *line != "}");
-            let mut fields = lines.filter_map(|line| line.strip_prefix("    "));
-            fields.any(|it| {
-                it.starts_with(|c: char| c.is_lowercase() || c == '_') && !it.starts_with("pub ")
-            })
-        };
-        let can_grow = attributes.contains("#[non_exhaustive]")
-            || keyword.contains("struct") && has_private_field;
-        head.split(|c: char| !c.is_alphanumeric()).next().filter(|_| !can_grow)
-    });
-    names.collect()
-}
-
-#[test]
-fn a_new_public_type_of_the_engine_can_grow() {
-    let sample = "\npub enum A {}\n\n#[non_exhaustive]\npub enum B {}\n\npub struct C(u8);\n\n\
-        pub struct D {\n    pub a: u8,\n}\n\npub struct E {\n    pub(crate) a: u8,\n}";
-    assert_eq!(exhaustive_types(sample), ["A", "D"]);
-    let engine = sources("src");
-    let mut added = Vec::from_iter(engine.iter().flat_map(|(_, code)| exhaustive_types(code)));
-    for released in include_str!("exhaustive-types.txt").lines() {
-        if let Some(index) = added.iter().position(|name| *name == released) {
-            added.remove(index);
-        }
-    }
-    assert_eq!(added, [""; 0], "add `#[non_exhaustive]` or a private field");
 }

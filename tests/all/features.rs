@@ -7,7 +7,7 @@ use splitbrain::engine::{NoObserver, Observer};
 use splitbrain::explore::{Fingerprint, Limits, SearchStats, Symmetry};
 use splitbrain::report::{ExploreReport, ReplayOutcome, SimulateReport};
 use splitbrain::shrink::Effort;
-use splitbrain::simulate::{Campaign, Guidance, Plans, Preset};
+use splitbrain::simulate::{Campaign, Plans, Preset};
 use test_support::compare::modes::assert_same_in_every_mode;
 use test_support::engine::{Saver, request};
 
@@ -126,11 +126,8 @@ fn presets_and_plan_files_choose_the_faults() {
 }
 
 #[test]
-fn a_guided_campaign_keeps_a_corpus_and_measures_its_clients() {
-    let campaign = Campaign { guided: Some(Guidance::default()), ..Campaign::new(100, 1) };
-    let report = simulate(None, campaign, &mut NoObserver);
-    assert!(report.guided.is_some_and(|guided| guided.blind == 100 && !guided.corpus.is_empty()));
-    assert!(report.measured.is_some());
+fn a_campaign_measures_its_clients() {
+    assert!(simulate(None, Campaign::new(100, 1), &mut NoObserver).measured.is_some());
 }
 
 #[test]

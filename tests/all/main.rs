@@ -16,7 +16,6 @@ mod features;
 mod manual;
 mod protocol;
 mod recovery;
-mod released;
 mod scenario;
 mod simulate;
 mod system;

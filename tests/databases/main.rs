@@ -8,7 +8,6 @@ mod epaxos;
 mod kafka;
 mod paxos_commit;
 mod percolator;
-mod released;
 mod three_phase_commit;
 mod viewstamped;
 

@@ -132,7 +132,7 @@ fn a_simulation_that_never_checks_a_quiescent_invariant_is_vacuous() {
 
 #[test]
 fn a_simulation_prints_its_assumptions() {
-    pin_lines(&scenario(Worker::Pauses).runs_in_words());
+    pin_lines(&scenario(Worker::Pauses).simulation_bounds());
 }
 
 #[test]
@@ -164,7 +164,7 @@ fn each_bound_enlarges_the_search_and_is_printed() {
         assert!(
             std::mem::replace(&mut previous, explored.covered.states) < explored.covered.states
         );
-        pin_lines(&scenario.in_words());
+        pin_lines(&scenario.exploration_bounds());
     }
 }
 
@@ -201,7 +201,7 @@ fn code_that_polls_a_channel_once_needs_preemption_at_ready_awaits_turned_off() 
     scenario.protocol.preempt_ready_awaits = false;
     scenario.explore().assert_holds();
     scenario.simulate(200, 1).assert_holds();
-    pin_lines(&scenario.runs_in_words());
+    pin_lines(&scenario.simulation_bounds());
 }
 
 #[test]

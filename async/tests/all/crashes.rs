@@ -111,5 +111,5 @@ fn a_verdict_says_when_crash_points_are_off() {
     let mut scenario = scenario(AckOrder::BeforeAndMore);
     scenario.protocol.crash_points = false;
     scenario.explore().assert_holds();
-    pin_lines(&scenario.in_words());
+    pin_lines(&scenario.exploration_bounds());
 }

@@ -16,7 +16,6 @@ mod random_inputs;
 mod real;
 mod recheck;
 mod refinement;
-mod released;
 mod saved;
 mod tasks;
 mod tickets;

@@ -28,7 +28,6 @@ pub(crate) struct CampaignFlags {
     /// Run until the simulated time of the requested runs adds up to TIME, such as 12h or 30d
     #[arg(
         long,
-        alias = "virtual",
         value_name = "TIME",
         value_parser = values::duration,
         conflicts_with = "runs"

@@ -27,11 +27,11 @@ pub(crate) struct CheckLog {
     /// The kinds of events that the system always logs, so that a missing line means that the event
     /// did not happen. Examples: `all`, `receive,timeout`, or `send:vote` for sending a Vote
     /// message; see docs/conformance.md [default: every kind that appears in the log]
-    #[arg(long, alias = "always", value_name = "WHAT", value_delimiter = ',')]
+    #[arg(long, value_name = "WHAT", value_delimiter = ',')]
     pub(crate) always_logged: Vec<String>,
     /// The kinds of events that the system does not always log. Examples: `send`, `send:vote`, or
     /// `life` for node crashes and restarts
-    #[arg(long, alias = "sometimes", value_name = "WHAT", value_delimiter = ',')]
+    #[arg(long, value_name = "WHAT", value_delimiter = ',')]
     pub(crate) sometimes_logged: Vec<String>,
     /// Do not compare these fields of the log with the model, for example `host,state.commit`. An
     /// entry of the form FIELD=VALUE instead skips every line in which FIELD has that value

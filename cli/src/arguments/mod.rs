@@ -109,15 +109,12 @@ pub(crate) enum Command {
     /// Run Maelstrom's workloads deterministically
     Maelstrom(Maelstrom),
     /// Check that a system's log conforms to its model (trace validation)
-    #[command(alias = "follow")]
     CheckLog(CheckLog),
     /// Generate tests for a real system from its model
-    #[command(alias = "cover")]
     GenTests(GenTests),
     /// Check a recorded history for linearizability
     Linearize(Linearize),
     /// Check recorded transactions against an isolation level
-    #[command(alias = "serialize")]
     CheckIsolation(CheckIsolation),
     /// Benchmark exploration against other checkers
     #[command(hide = true)]
@@ -143,15 +140,8 @@ pub(crate) struct Bugs {
     #[arg(long, hide = true, value_name = "PATH")]
     pub(crate) markdown: Option<PathBuf>,
     /// Measure each bug's CPU time per failure instead, and write it to PATH
-    #[arg(long, hide = true, value_name = "PATH", conflicts_with_all = ["save", "markdown", "guidance"])]
-    pub(crate) hits: Option<PathBuf>,
-    /// Write an empty comparison of guided and unguided simulation, which are the same, to PATH
     #[arg(long, hide = true, value_name = "PATH", conflicts_with_all = ["save", "markdown"])]
-    pub(crate) guidance: Option<PathBuf>,
-    /// Has no effect
-    #[arg(long, hide = true, default_value_t = 20, requires = "guidance")]
-    #[arg(value_parser = clap::value_parser!(u64).range(2..=1_000))]
-    pub(crate) seeds: u64,
+    pub(crate) hits: Option<PathBuf>,
 }
 
 #[derive(Args, Debug)]
@@ -163,9 +153,6 @@ pub(crate) struct List {
     /// the directory of the same name
     #[arg(long, hide = true, value_name = "PATH")]
     pub(crate) markdown: Option<PathBuf>,
-    /// Has no effect
-    #[arg(long, hide = true, requires = "markdown")]
-    pub(crate) deep: bool,
 }
 
 #[derive(Args, Debug)]
@@ -282,7 +269,7 @@ pub(crate) struct Explore {
     pub(crate) only: Option<String>,
     /// Find up to N different counterexamples for each violated invariant. Two count as
     /// different if they differ in the failure message or in their messages, timers or faults
-    #[arg(long, alias = "ways", value_name = "N")]
+    #[arg(long, value_name = "N")]
     pub(crate) distinct: Option<usize>,
     /// The number of threads, which does not affect the result [default: all cores]
     #[arg(long, value_name = "T", value_parser = clap::value_parser!(u16).range(1..))]
@@ -295,17 +282,16 @@ pub(crate) struct Explore {
     pub(crate) no_reduce: bool,
     /// Keep messages in flight even when the model says that their receiver will always ignore
     /// them. By default they are discarded, to save states
-    #[arg(long, alias = "full")]
+    #[arg(long)]
     pub(crate) keep_obsolete: bool,
     /// Disable symmetry reduction, which merges states that differ only by a renaming of nodes
-    #[arg(long, alias = "by-name")]
+    #[arg(long)]
     pub(crate) no_symmetry: bool,
     /// Check that the protocol treats these nodes the same, such as n0,n1,n2. The verdict is
     /// violated if swapping their names changes a run, and inconclusive if symmetry can be neither
     /// proved nor refuted
     #[arg(
         long,
-        alias = "alike",
         value_name = "NODES",
         value_delimiter = ',',
         conflicts_with_all = ["no_symmetry", "states", "reference", "coverage", "fingerprint", "web"]
@@ -377,18 +363,12 @@ pub(crate) struct SimulationFlags {
     /// Print the fault plan of the first run as TOML, instead of checking it
     #[arg(long)]
     pub(crate) print_plan: bool,
-    /// Allows --corpus, and has no other effect on the runs
-    #[arg(long, hide = true, conflicts_with_all = ["campaign", "plan"])]
-    pub(crate) guided: bool,
-    /// Repeat the runs in DIR first, and add the failing runs and the last one
-    #[arg(long, hide = true, value_name = "DIR", requires = "guided", conflicts_with = "no_save")]
-    pub(crate) corpus: Option<PathBuf>,
     /// Do not stop at the first failed run: count all failed runs, and report up to 5 different
     /// failures
     #[arg(long)]
     pub(crate) keep_going: bool,
     /// Execute every run twice, and report a violation if the two executions differ
-    #[arg(long, alias = "twice")]
+    #[arg(long)]
     pub(crate) check_determinism: bool,
     /// Also print the goals, all parameters, latency, availability, and a hash of all runs for
     /// comparing two simulations

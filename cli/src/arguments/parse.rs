@@ -28,7 +28,7 @@ const SCENARIO_COMMANDS: [&str; 7] =
 
 /// Flags that are newer than some models' parameters of the same name. For such a model, the flag
 /// is prefixed with its command: `--explore-checkpoint`.
-const PREFIXABLE: [&str; 33] = [
+const PREFIXABLE: [&str; 29] = [
     "short-checks",
     "knockouts",
     "allow",
@@ -45,8 +45,6 @@ const PREFIXABLE: [&str; 33] = [
     "virtual-time",
     "always-logged",
     "sometimes-logged",
-    "by-name",
-    "alike",
     "checkpoint",
     "checkpoint-every",
     "resume",
@@ -57,8 +55,6 @@ const PREFIXABLE: [&str; 33] = [
     "shard",
     "merge",
     "names",
-    "always",
-    "sometimes",
     "ignore",
     "unlogged",
     "effort",
@@ -115,11 +111,8 @@ fn with_parameters(
     command
 }
 
-/// Returns the flag whose current or former name is `name`.
 fn find_flag<'a>(command: &'a clap::Command, name: &str) -> Option<&'a clap::Arg> {
-    command.get_arguments().find(|arg| {
-        arg.get_long() == Some(name) || arg.get_all_aliases().is_some_and(|all| all.contains(&name))
-    })
+    command.get_arguments().find(|arg| arg.get_long() == Some(name))
 }
 
 fn parameter_flag(parameter: &'static str, help: String) -> clap::Arg {
@@ -148,17 +141,8 @@ fn with_prefixed_flags(
                     return sub;
                 };
                 let id = flag.get_id().clone();
-                // The prefix may also be the command's former name.
-                let prefixes = [subcommand].into_iter().chain(sub.get_all_aliases());
-                let names: Vec<String> =
-                    prefixes.map(|prefix| format!("{prefix}-{}", parameter.name)).collect();
-                let sub = sub.mut_arg(id, |arg| {
-                    if arg.get_long() == Some(parameter.name) {
-                        arg.long(&names[0]).aliases(&names[1..])
-                    } else {
-                        arg.alias(None).aliases(&names)
-                    }
-                });
+                let sub =
+                    sub.mut_arg(id, |arg| arg.long(format!("{subcommand}-{}", parameter.name)));
                 sub.arg(parameter_flag(parameter.name, describe(model, parameter)))
             });
         }

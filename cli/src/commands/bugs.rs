@@ -21,17 +21,12 @@ use crate::session::{CliError, Session, file_text};
 /// Finds every bug with both engines.
 pub(super) fn bugs(session: &mut Session<'_>, bugs: &Bugs) -> Result<u8, CliError> {
     #[cfg(not(feature = "dev-tools"))]
-    if bugs.hits.is_some() || bugs.guidance.is_some() {
-        let flag = if bugs.hits.is_some() { "--hits" } else { "--guidance" };
-        return Err(CliError::needs_feature(flag, "dev-tools"));
+    if bugs.hits.is_some() {
+        return Err(CliError::needs_feature("--hits", "dev-tools"));
     }
     #[cfg(feature = "dev-tools")]
     if let Some(path) = &bugs.hits {
         return hits::hits(session, bugs, path);
-    }
-    #[cfg(feature = "dev-tools")]
-    if let Some(path) = &bugs.guidance {
-        return hits::guidance(session, path);
     }
     let models: Vec<&dyn AnyModel> = match &bugs.model {
         Some(name) => vec![session.catalog.model(name)?],

@@ -95,14 +95,6 @@ pub(super) fn hits(session: &mut Session<'_>, bugs: &Bugs, path: &Path) -> Resul
     print_result(session, &json!({ "hits": rows }), path)
 }
 
-/// Implements `bugs --guidance`, which earlier releases offered.
-pub(super) fn guidance(session: &mut Session<'_>, path: &Path) -> Result<u8, CliError> {
-    let text = "guided and unguided simulation make the same runs; `bugs --hits` measures them";
-    session.eprintln(text);
-    write_whole(path, &format!("{text}\n"))?;
-    print_result(session, &json!({ "guidance": [] }), path)
-}
-
 /// Returns the start of the command that generates a page.
 fn command(session: &Session<'_>, bugs: &Bugs) -> Command {
     let command = Command::new(session.program, "bugs");

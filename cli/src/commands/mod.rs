@@ -7,7 +7,6 @@ mod check_isolation;
 mod check_log;
 #[cfg(feature = "completions")]
 mod completions;
-mod corpus;
 mod explain;
 mod explore;
 mod gen_tests;

@@ -33,7 +33,6 @@ pub(super) fn check_flags(simulate: &SimulationFlags) -> Result<(), CliError> {
             flags.for_time.is_some() || flags.virtual_time.is_some(),
             "shards divide a number of runs, which --for and --virtual-time leave open; give --runs",
         ),
-        (simulate.guided, "--guided numbers its runs after a corpus, so shards cannot divide them"),
         (
             simulate.print_plan,
             "--print-plan makes no runs, so it takes neither --shard nor --merge",

@@ -13,7 +13,7 @@ use splitbrain::simulate::{Campaign, PacedRuns, Plans, Preset, RunId, Sampler, U
 use splitbrain::testing::memory::cores;
 use splitbrain_summary::RunCounts;
 
-use super::{CheckOutput, corpus, file_name, shards, warnings};
+use super::{CheckOutput, file_name, shards, warnings};
 use crate::announced::AnnouncedPlan;
 use crate::arguments::{CampaignFlags, Invocation, SaveFlags, Simulate, SimulationFlags};
 use crate::campaign_file::{CampaignFile, SavedCampaign};
@@ -89,7 +89,6 @@ pub(super) fn simulate_scenario(
         keep_going: simulate.keep_going,
         twice: simulate.check_determinism,
         only,
-        guided: corpus::guidance(model, &request, simulate)?,
         ..Campaign::new(simulate.runs, simulate.seed)
     });
     if let (Some(shard), Some(path)) = (simulate.long.shard, &simulate.long.campaign) {
@@ -298,7 +297,6 @@ pub(super) fn save_and_format(
     save_flags: &SaveFlags,
 ) -> Result<CheckOutput, CliError> {
     let plan_file = flags.and_then(|flags| flags.plan.as_deref());
-    let corpus = flags.and_then(|flags| flags.corpus.as_deref());
     let mut save_error = None;
     // The assumptions of the kernel qualify a pass, and would bury any other result.
     if session.runs_programs() && !report.verdict.holds() && !session.details {
@@ -317,8 +315,7 @@ pub(super) fn save_and_format(
             continue;
         };
         // Use a name that differs from exploration's, whose counterexample is often shorter.
-        let mode = if campaign.guided.is_some() { "guided" } else { "simulated" };
-        let name = format!("{}-{mode}", file_name(model.name(), label, &found.invariant));
+        let name = format!("{}-simulated", file_name(model.name(), label, &found.invariant));
         let name = if index == 0 { name } else { format!("{name}-{}", index + 1) };
         let path = session.save(save_flags, &name, found).unwrap_or_else(|cause| {
             save_error.get_or_insert(cause);
@@ -328,33 +325,20 @@ pub(super) fn save_and_format(
     }
     let code = verdict_code(&report.verdict, request.bug.as_deref());
     let mut page = Page::new(session.colour);
-    if let Err(cause) = corpus::append(&report, campaign, corpus) {
+    if let Err(cause) = save_plans_for_retry(&report, &saved) {
         save_error.get_or_insert(cause);
     }
-    let name = file_name(model.name(), label, "simulated");
-    let plans = if campaign.guided.is_some() {
-        corpus::save_failing_plans(session, &report, save_flags, &name)
-    } else {
-        save_plans_for_retry(&report, &saved).map(|()| vec![None; saved.len()])
-    };
-    let plans = plans.unwrap_or_else(|cause| {
-        save_error.get_or_insert(cause);
-        vec![None; failures(&report).count()]
-    });
     // A counterexample replaces it, and an unconfirmed failure does not need it.
     if let Some(file) = announced_plan.filter(|_| saved.iter().all(Option::is_some)) {
         file.remove();
     }
     let program = session.program;
-    let rerun = |seed: u64, run: u64, plan: Option<&str>| {
-        let command =
-            rerun_command(session, model, request, campaign, plan_file, plan).option("seed", seed);
-        command.option("first-run", run_argument(run)).option("runs", 1).to_string()
+    let rerun = |run: u64| {
+        let command = rerun_command(session, model, request, campaign, plan_file);
+        let command = command.option("seed", report.seed).option("first-run", run_argument(run));
+        command.option("runs", 1).to_string()
     };
-    let commands = failures(&report).zip(&plans);
-    let commands = commands.map(|(found, plan)| {
-        rerun(found.seed, print::simulate::shrunk_run(found), plan.as_deref())
-    });
+    let commands = failures(&report).map(|found| rerun(print::simulate::shrunk_run(found)));
     let commands: Vec<String> = commands.collect();
     let first = saved.first().and_then(Option::as_deref);
     let requested = (campaign.until == Until::Runs).then_some(campaign.runs);
@@ -363,7 +347,7 @@ pub(super) fn save_and_format(
     let runs = RunCounts { requested, timed, paced: paced.runs };
     let first_command = commands.first().cloned().unwrap_or_default();
     let instead = suggestions(program, model, request, &report.verdict);
-    let unserved = report.unserved.map_or(String::new(), |run| rerun(report.seed, run, None));
+    let unserved = report.unserved.map_or(String::new(), rerun);
     let clocks = warnings::take_clamped_clocks(&mut facts);
     let clamped = clocks.iter().map(|clock| warnings::clamped_clock(model, request, clock));
     let mut warnings = Vec::from_iter(clamped.chain(warnings::ignored_parameters(model, request)));
@@ -507,17 +491,16 @@ fn rerun_command(
     request: &Request,
     campaign: &Campaign,
     plan_file: Option<&str>,
-    saved_plan: Option<&str>,
 ) -> Command {
     let mut command = match session.programs {
         Some(programs) => programs.command(session.program),
         None => scenario_command(session, "simulate", model, request),
     };
     command = with_variant(command, model, request);
-    command = match (&campaign.plans, saved_plan, plan_file) {
-        (_, Some(path), _) | (Plans::Given(_), None, Some(path)) => command.option("plan", path),
-        (Plans::Preset(preset), None, _) => command.option("preset", preset),
-        (Plans::Given(_), None, None) | (Plans::Drawn, None, _) => command,
+    command = match (&campaign.plans, plan_file) {
+        (Plans::Given(_), Some(path)) => command.option("plan", path),
+        (Plans::Preset(preset), _) => command.option("preset", preset),
+        (Plans::Given(_), None) | (Plans::Drawn, _) => command,
     };
     if let Some(only) = &campaign.only {
         command = command.option("only", only);

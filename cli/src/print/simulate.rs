@@ -4,7 +4,7 @@ use splitbrain::Verdict;
 use splitbrain::catalog::Engine;
 use splitbrain::counterexample::FoundBy;
 use splitbrain::report::{Facts, FailureReport, SimulateReport, SystemReport};
-use splitbrain::simulate::{Guided, RunId, TailRuns};
+use splitbrain::simulate::{RunId, TailRuns};
 use splitbrain_summary::{RunCounts, describe_notes, fault_kinds};
 
 use super::command::Command;
@@ -90,7 +90,6 @@ pub(crate) fn print(
     if !is_brief {
         metrics(page, report, context.runs, style.details);
     }
-    page.row("corpus", &report.guided.as_ref().map_or(String::new(), corpus));
     if style.details {
         page.row("fingerprint", &report.digest);
     }
@@ -201,12 +200,6 @@ pub(crate) fn describe_extent(report: &SimulateReport, runs: RunCounts, tail: Ta
         steps(",", report.tally.steps),
         virtual_time(report.virtual_micros / 1_000_000)
     )
-}
-
-fn corpus(guided: &Guided) -> String {
-    let known = quantity(guided.known, "run");
-    let kept = count(guided.corpus.len() as u64);
-    format!("{known} repeated, {kept} kept; --guided does not change how new runs are sampled")
 }
 
 /// Formats seconds of virtual time in the two largest units.

@@ -51,10 +51,6 @@ fn the_files_of_a_campaign_survive_every_error() {
             "simulate lock --runs 4 --shard 1/2 --campaign 1.json",
             "simulate lock --runs 4 --shard 2/2 --campaign 2.json",
         ),
-        (
-            "simulate lock --runs 2 --guided --corpus corpus",
-            "simulate lock --runs 8 --guided --corpus corpus --seed 2",
-        ),
         ("", "simulate lock --runs 2 --report out"),
     ]);
 }

@@ -267,17 +267,3 @@ fn the_readme_counts_the_bundled_models() {
     let models = pages(&Path::new(REPOSITORY).join("docs/models")).len();
     assert!(README.contains(&format!("{models} models")), "there are {models} models");
 }
-
-#[test]
-#[ignore = "slow"]
-fn the_commands_of_earlier_readmes_still_work() {
-    let save_dir = tempfile::tempdir().expect("a folder");
-    for (arguments, expected) in [
-        // `summaries.rs` and `.ci/run` run `check raft`.
-        ("explore raft --scenario deep-crash --nodes 5 --depth 10", 0),
-        ("explore raft --bug commit-old-term", 1),
-    ] {
-        let (code, output) = run(save_dir.path(), arguments);
-        assert_eq!(code, expected, "{arguments}:\n{output}");
-    }
-}

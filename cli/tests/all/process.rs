@@ -337,7 +337,7 @@ fn commands_that_are_printed_can_be_pasted() {
     let dir = tempfile::tempdir().expect("a folder");
     let save_dirs = ["-f \"*\" `ls`;#", "it's $HOME"];
     for save_dir in test_support::effort::first(1, save_dirs) {
-        let args = "simulate raft --bug minority-quorum --runs 20 --guided --keep-going";
+        let args = "simulate raft --bug minority-quorum --runs 20 --keep-going";
         let save = format!("--save={save_dir}");
         let (code, text, _) = decode(binary(args).arg(save).current_dir(&dir).output_in_time());
         assert_eq!(code, 1, "{text}");

@@ -14,8 +14,7 @@ fn no_setting_makes_a_campaign_replace_the_counterexample_of_another() {
         let print = format!("simulate toy --print-plan --first-run {run}");
         fs::write(dir.path().join(plan), toy_in(dir.path(), &print).1).expect("written");
     }
-    let settings =
-        ["--plan DIR/a", "--plan DIR/b", "--preset flaky", "--first-run 50", "--guided", ""];
+    let settings = ["--plan DIR/a", "--plan DIR/b", "--preset flaky", "--first-run 50", ""];
     let save = |setting: &str| {
         let command = format!("simulate toy --bug always-grants --save DIR --json {setting}");
         let (_, out, err) = toy_in(dir.path(), &command);

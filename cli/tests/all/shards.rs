@@ -113,7 +113,6 @@ fn mismatched_shards_and_flags_are_rejected() {
         "--shard 1/3 --campaign DIR/whole",
         "--shard 1/3 --campaign DIR/1 --report DIR/page",
         "--shard 1/3",
-        "--shard 1/3 --guided",
         "--shard 1/7",
         "--shard 0/3",
         "--shard 4/3",

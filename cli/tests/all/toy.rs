@@ -401,7 +401,6 @@ fn output_paths_are_checked_before_the_work() {
     for arguments in [
         "simulate toy --report DIR/GRANTS/report.html",
         "simulate toy --campaign DIR/GRANTS/campaign.json",
-        "simulate toy --guided --corpus DIR/GRANTS/corpus",
         "simulate toy --report DIR",
         "reach toy entered --out DIR/GRANTS/one.txt",
         "bugs toy --markdown DIR/GRANTS/bugs.md",

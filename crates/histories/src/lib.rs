@@ -32,7 +32,6 @@ macro_rules! err_at {
 }
 
 pub mod calls;
-mod compat;
 mod datum;
 mod edn;
 mod function;
@@ -50,8 +49,6 @@ pub mod transactions;
 
 use std::fmt;
 
-#[doc(hidden, no_inline)]
-pub use compat::root::*;
 pub use datum::Datum;
 
 /// The depth to which values may be nested in any format. An event is at depth 1, and in EDN each
@@ -111,7 +108,6 @@ pub struct Position {
 
 /// An error in a history, with its position and usually a suggested fix.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[doc(alias = "Misread")]
 pub struct ParseError {
     position: Option<Position>,
     message: String,

@@ -15,8 +15,6 @@ use super::datum::Datum;
 use super::function::Function;
 use super::record::{Record, Records, Type};
 
-#[doc(hidden, no_inline)]
-pub use crate::compat::objects::*;
 pub use check::{Checked, Options, check, check_owned};
 pub use report::{
     Answers, HistoryReport, HistoryVerdict, Operation, PossibleState, check_calls,

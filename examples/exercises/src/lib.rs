@@ -10,7 +10,6 @@
 #![allow(unused_variables, unused_imports)]
 
 mod checks;
-mod compat;
 mod exercise;
 mod grade;
 mod grader;
@@ -18,30 +17,19 @@ pub mod lab;
 pub mod lab_1;
 pub mod lab_2;
 pub mod lab_3;
-// `compat` has the module instead if its file is from an earlier release.
-#[cfg(not(lesson_1))]
 pub mod lesson_1;
-#[cfg(not(lesson_2))]
 pub mod lesson_2;
-#[cfg(not(lesson_3))]
 pub mod lesson_3;
-#[cfg(not(lesson_4))]
 pub mod lesson_4;
-#[cfg(not(lesson_5))]
 pub mod lesson_5;
-#[cfg(not(lesson_6))]
 pub mod lesson_6;
-#[cfg(not(lesson_7))]
 pub mod lesson_7;
-#[cfg(not(lesson_8))]
 pub mod lesson_8;
-#[cfg(not(lesson_9))]
 pub mod lesson_9;
 
 use splitbrain::catalog::Catalog;
 use splitbrain::invariants::Counter;
 
-pub use compat::with_checks::*;
 pub use exercise::Exercise;
 pub(crate) use exercise::bug;
 pub use grade::{Grade, grade, table};

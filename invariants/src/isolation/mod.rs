@@ -102,7 +102,6 @@ pub enum Serialization {
 /// write that it saw.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
-#[doc(alias = "Unfit")]
 pub struct InvalidHistory {
     /// The indices of the two conflicting transactions. Both are the same if only one is involved.
     pub transactions: [usize; 2],
@@ -364,7 +363,6 @@ impl<N: Value, K: Value, V: Value> Isolated<N, K, V> {
 
     /// Records a transaction, replacing any earlier record with the same name, and checks the
     /// history.
-    #[doc(alias = "tell")]
     pub fn record(&mut self, mut transaction: Transaction<N, K, V>) -> InvariantResult {
         let fate = transaction.fate;
         if fate != TransactionOutcome::Committed {

@@ -78,9 +78,8 @@ pub fn eventual_leader<S: StateMachine>() -> Invariant<Raft<S>> {
 /// servers without clocks.
 pub fn leader_after_recovery<S: StateMachine>() -> Invariant<Raft<S>> {
     let Invariant { name, sentence: description, .. } = eventual_leader::<S>();
-    Invariant::recovers_despite_loss(name, description, RecoveryConfig::default(), |_, nodes| {
-        can_commit(nodes)
-    })
+    Invariant::recovers(name, description, RecoveryConfig::default(), |_, nodes| can_commit(nodes))
+        .despite_loss()
 }
 
 /// After faults stop, a leader eventually keeps its majority ([`Invariant::stabilizes`]). A majority

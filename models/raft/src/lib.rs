@@ -52,7 +52,6 @@
 #![warn(missing_docs)]
 
 mod bugs;
-mod compat;
 mod election;
 pub mod extensions;
 pub mod figure_3;
@@ -79,8 +78,6 @@ use self::replication::{on_rejected, send_heartbeats};
 use crate::parts::machine::{Applied, Request, Seen, StateMachine};
 
 pub use bugs::Bug;
-#[doc(hidden, no_inline)]
-pub use compat::root::*;
 pub use extensions::{
     Pending, RaftExtensionsModel, Reads, Round, Rounds, mutual_block, no_unheard_leader,
     snapshot_matching,

@@ -180,18 +180,19 @@ pub(super) fn recovers() -> Invariant<Chain> {
 
 /// The chain recovers on every schedule, without a time limit.
 pub(super) fn whole_in_the_end() -> Invariant<Chain> {
-    Invariant::recovers_despite_loss(
+    Invariant::recovers(
         "whole-in-the-end",
         "Without further faults, every server is eventually in the chain with the same updates, \
          all clean.",
         RecoveryConfig::default(),
         |_, nodes| check_recovered(nodes),
     )
+    .despite_loss()
 }
 
 /// The chain recovers even if a crashed server stays down. The last member is never removed.
 pub(super) fn repaired() -> Invariant<Chain> {
-    Invariant::recovers_despite_loss(
+    Invariant::recovers(
         "repaired-in-the-end",
         "Without further faults, crashed servers eventually leave the chain and all updates are \
          clean, unless no member is running.",
@@ -207,6 +208,7 @@ pub(super) fn repaired() -> Invariant<Chain> {
             check_clean(nodes)
         },
     )
+    .despite_loss()
 }
 
 fn check_recovered(nodes: &Nodes<Chain>) -> InvariantResult {

@@ -227,7 +227,7 @@ pub(super) fn delivered_once() -> Invariant<Clocks> {
 
 /// Every broadcast is eventually delivered.
 pub(super) fn all_delivered() -> Invariant<Clocks> {
-    Invariant::recovers_despite_loss(
+    Invariant::recovers(
         "all-delivered",
         "Eventually no member has buffered broadcasts, and all have delivered the same ones.",
         RecoveryConfig::default(),
@@ -255,6 +255,7 @@ pub(super) fn all_delivered() -> Invariant<Clocks> {
             Ok(())
         },
     )
+    .despite_loss()
 }
 
 /// A message is received.

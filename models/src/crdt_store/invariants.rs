@@ -168,12 +168,8 @@ pub(super) fn heals(replicas: u8) -> Invariant<Replica> {
     let description =
         "Without further faults, all live replicas eventually have all updates of all of them.";
     match replicas {
-        2 => Invariant::recovers_despite_loss(
-            name,
-            description,
-            RecoveryConfig::default(),
-            check_in_sync,
-        ),
+        2 => Invariant::recovers(name, description, RecoveryConfig::default(), check_in_sync)
+            .despite_loss(),
         _ => Invariant::converges(name, description, 10.s(), check_in_sync),
     }
 }

@@ -158,12 +158,13 @@ pub(super) fn leader_known() -> Invariant<Election> {
 
 /// Elections eventually stop, with a leader.
 pub(super) fn eventual_leader() -> Invariant<Election> {
-    Invariant::recovers_despite_loss(
+    Invariant::recovers(
         "leader-in-the-end",
         "After crashes stop, all live nodes eventually know the same live leader.",
         RecoveryConfig::default(),
         |_, nodes| common_leader(nodes),
     )
+    .despite_loss()
 }
 
 /// The leader lasts. This is not for the anonymous ring, whose random ids may tie forever.

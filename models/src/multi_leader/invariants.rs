@@ -48,7 +48,7 @@ pub(super) fn one_version() -> Invariant<MultiLeader> {
 
 /// Every leader eventually sees every write.
 pub(super) fn converges() -> Invariant<MultiLeader> {
-    Invariant::recovers_despite_loss(
+    Invariant::<MultiLeader>::recovers(
         "converges",
         "Without further faults all leaders eventually have the same values.",
         RecoveryConfig::default(),
@@ -67,6 +67,7 @@ pub(super) fn converges() -> Invariant<MultiLeader> {
             }
         },
     )
+    .despite_loss()
 }
 
 /// Formats a leader's versions, such as "n0.1 of time 1, n1.1 of time 1".

@@ -285,7 +285,7 @@ pub fn linearizability<S: StateMachine>(machine: S) -> Invariant<MultiPaxos<S>> 
 
 /// A leader emerges, and every command that it knows of is executed.
 pub(crate) fn eventually_executed<S: StateMachine>() -> Invariant<MultiPaxos<S>> {
-    Invariant::recovers_despite_loss(
+    Invariant::<MultiPaxos<S>>::recovers(
         "executed-in-the-end",
         "Without further faults, a leader eventually emerges and all running replicas execute \
          every command that it knows of.",
@@ -307,6 +307,7 @@ pub(crate) fn eventually_executed<S: StateMachine>() -> Invariant<MultiPaxos<S>>
             }
         },
     )
+    .despite_loss()
 }
 
 /// Elections eventually stop.

@@ -189,7 +189,7 @@ fn one_value_per_ballot() -> Invariant<Paxos> {
 
 /// No proposer retries forever.
 pub(super) fn eventually_learned() -> Invariant<Paxos> {
-    Invariant::recovers_despite_loss(
+    Invariant::recovers(
         "learned-in-the-end",
         "Without further faults, each proposer with a request eventually learns the chosen value, \
          unless it has crashed since.",
@@ -205,6 +205,7 @@ pub(super) fn eventually_learned() -> Invariant<Paxos> {
             Ok(())
         },
     )
+    .despite_loss()
 }
 
 /// Only a higher ballot can make a ballot fail. A check of recovery cannot report endless retries as

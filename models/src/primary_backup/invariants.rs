@@ -108,7 +108,7 @@ impl Counted for PrimaryBackup {
 
 /// Without further faults, all servers rejoin the view.
 pub(super) fn recovers() -> Invariant<PrimaryBackup> {
-    Invariant::recovers_despite_loss(
+    Invariant::recovers(
         "recovers",
         "Without further faults the view is eventually acknowledged, every server is in it, and \
          all have the same updates.",
@@ -127,6 +127,7 @@ pub(super) fn recovers() -> Invariant<PrimaryBackup> {
             if *acknowledged { Ok(()) } else { violated(format!("view {} is open", view.number)) }
         },
     )
+    .despite_loss()
 }
 
 /// The view service could replace the primary: it would notice a crash, and any backup will do.

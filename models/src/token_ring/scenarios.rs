@@ -71,7 +71,7 @@ fn mutual_exclusion() -> Invariant<TokenRing> {
 }
 
 fn starvation_freedom() -> Invariant<TokenRing> {
-    Invariant::recovers_despite_loss(
+    Invariant::recovers(
         "everybody-gets-in",
         "Without further faults every node that waits is eventually in the critical section.",
         RecoveryConfig::default(),
@@ -80,6 +80,7 @@ fn starvation_freedom() -> Invariant<TokenRing> {
             None => Ok(()),
         },
     )
+    .despite_loss()
 }
 
 /// n0 begins with the token whose number is the number of nodes.

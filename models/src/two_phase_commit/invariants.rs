@@ -53,7 +53,7 @@ pub(super) fn final_decision() -> Invariant<TwoPhaseCommit> {
 
 /// Condition AC5, for the participants.
 pub(super) fn outcome_known() -> Invariant<TwoPhaseCommit> {
-    Invariant::recovers_despite_loss(
+    Invariant::<TwoPhaseCommit>::recovers(
         "outcome-known",
         "Without further faults every participant that is up eventually knows the outcome.",
         RecoveryConfig::default(),
@@ -68,11 +68,12 @@ pub(super) fn outcome_known() -> Invariant<TwoPhaseCommit> {
             }
         },
     )
+    .despite_loss()
 }
 
 /// Cooperative termination: a participant in doubt asks its peers too.
 pub(super) fn blocked_only_together() -> Invariant<TwoPhaseCommit> {
-    Invariant::<TwoPhaseCommit>::recovers_despite_loss(
+    Invariant::<TwoPhaseCommit>::recovers(
         "blocked-only-together",
         "A participant stays in doubt only if every node that is up is in doubt.",
         RecoveryConfig::default(),
@@ -87,6 +88,7 @@ pub(super) fn blocked_only_together() -> Invariant<TwoPhaseCommit> {
             }
         },
     )
+    .despite_loss()
 }
 
 /// The yes vote of a participant, which holds its locks until a decision answers it.

@@ -138,7 +138,7 @@ pub(super) fn linearizability() -> Invariant<WriteAheadLog> {
 
 /// The server recovers, and no client waits forever.
 pub(super) fn eventually_written() -> Invariant<WriteAheadLog> {
-    Invariant::recovers_despite_loss(
+    Invariant::<WriteAheadLog>::recovers(
         "written-in-the-end",
         "After the last crash the server restarts, applies everything in its log, and leaves no \
          client waiting.",
@@ -156,6 +156,7 @@ pub(super) fn eventually_written() -> Invariant<WriteAheadLog> {
             }
         },
     )
+    .despite_loss()
 }
 
 /// A write is answered.

@@ -57,7 +57,6 @@ fn repeat_inputs(runner: &mut Runner<'_>) {
     let scenario = &runner.pass.scenario;
     let is_once = runner.request.repeats.or(scenario.storm.repeats) == Some(false);
     if is_once
-        || scenario.asked_once
         || scenario.waits_without_retries()
         || scenario.generates_requests()
         || scenario.scripted_inputs().is_empty()

@@ -190,7 +190,6 @@ impl LogReport {
     ///
     /// Panics with the full report unless the verdict is that it holds.
     #[track_caller]
-    #[doc(alias("assert_fits"))]
     pub fn assert_conforms(&self) {
         assert!(self.verdict.holds(), "{self}");
     }

@@ -14,9 +14,6 @@ use serde::Serialize;
 use crate::protocol::NodeId;
 use crate::util::lists::SharedSort;
 
-#[doc(hidden, no_inline)]
-pub use crate::compat::coverage::*;
-
 /// The coverage of an exploration, derived from the tables of the fast search.
 ///
 /// A search that stopped early may have called handlers slightly beyond its last state, and those

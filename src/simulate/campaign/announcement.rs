@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::observer::Observer;
 use crate::scenario::{DETERMINISTIC, Failure};
-use crate::simulate::campaign::corpus::Entry;
+use crate::simulate::campaign::entry::Entry;
 use crate::simulate::campaign::recording::repeat_failure;
 use crate::simulate::campaign::runner::Runner;
 use crate::simulate::campaign::sampler::RunId;

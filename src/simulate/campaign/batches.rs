@@ -11,7 +11,7 @@ use crate::scenario::facts::{Note, TailRuns};
 use crate::scenario::{DETERMINISTIC, Failure};
 use crate::simulate::campaign::abandoned::{self, Unfinished};
 use crate::simulate::campaign::announcement::Announcement;
-use crate::simulate::campaign::corpus::Entry;
+use crate::simulate::campaign::entry::Entry;
 use crate::simulate::campaign::kinds::FailureKinds;
 use crate::simulate::campaign::pool::{Ended, Pool, worker};
 use crate::simulate::campaign::runner::{Round, Runner};
@@ -94,8 +94,6 @@ impl CampaignTotals {
         observer: &mut dyn Observer,
     ) -> Option<String> {
         let campaign = runner.campaign;
-        // With a corpus, the number of runs does not determine the next one.
-        let is_resumable = campaign.guided.is_none();
         if runner.adds_paced {
             self.results.add_paced(PacedRuns::default());
         }
@@ -144,9 +142,7 @@ impl CampaignTotals {
                 timers if is_resumed => self.timers.continue_with(&timers),
                 timers => self.timers = timers,
             }
-            if is_resumable {
-                observer.keep(&|| self.to_save(kinds), false);
-            }
+            observer.keep(&|| self.to_save(kinds), false);
             if campaign.is_over(&self.results) {
                 break;
             }
@@ -166,9 +162,7 @@ impl CampaignTotals {
                 ));
             }
         }
-        if is_resumable {
-            observer.keep(&|| self.to_save(kinds), true);
-        }
+        observer.keep(&|| self.to_save(kinds), true);
         stopped
     }
 

@@ -4,7 +4,7 @@
 //!   `pool` spreads them over threads.
 //! - `recording` records a failing run, and `confirmation` decides whether it counts.
 //!   `announcement` reports it before that. `abandoned` counts a run that is inconclusive.
-//! - `corpus` holds runs to repeat.
+//! - `entry` has what repeats a run.
 //! - `totals` holds the results and saved state, and `kinds` groups failures.
 //! - `fitted` says how well the runs have fitted the timers.
 //! - `shards` divides a campaign among machines, and `open` leaves its rounds to the default check.
@@ -14,8 +14,8 @@ pub(super) mod abandoned;
 mod announcement;
 mod batches;
 mod confirmation;
-pub(crate) mod corpus;
 mod determinism;
+pub(crate) mod entry;
 pub(crate) mod fitted;
 pub(crate) mod kinds;
 pub(crate) mod open;
@@ -42,7 +42,6 @@ use crate::scenario::verdict::{Evidence, Omission, Verdict};
 use crate::scenario::{self, InvariantKind, Scenario, Violation};
 use crate::simulate::campaign::announcement::Announcement;
 pub(crate) use crate::simulate::campaign::announcement::Preview;
-use crate::simulate::campaign::corpus::{Entry, Guidance, Guided};
 use crate::simulate::campaign::fitted::Fitted;
 use crate::simulate::campaign::kinds::FailureKinds;
 use crate::simulate::campaign::recording::{record_failure, replay_scenario};
@@ -92,10 +91,8 @@ pub struct Campaign {
     /// Where the runs' plans come from.
     pub plans: Plans,
     /// The saved state to resume from. Its runs are not executed again. A campaign that began
-    /// without paced or tail runs continues without them. One with a corpus resumes from that.
+    /// without paced or tail runs continues without them.
     pub from: Option<Box<CampaignState>>,
-    /// The corpus of runs to repeat first, if any.
-    pub guided: Option<Guidance>,
 }
 
 /// When a campaign ends, unless a failure ends it first.
@@ -124,7 +121,6 @@ impl Campaign {
             twice: false,
             plans: Plans::Drawn,
             from: None,
-            guided: None,
         }
     }
 
@@ -230,8 +226,6 @@ pub struct Simulation<P: Protocol = AnyProtocol> {
     pub lasted: Span,
     /// A fingerprint of everything that happened in the requested and the paced runs.
     pub digest: u64,
-    /// Statistics of the corpus, if the campaign had one.
-    pub guided: Option<Guided>,
 }
 
 /// A run that failed.
@@ -308,7 +302,7 @@ pub(crate) fn simulate(
     let mut totals = CampaignTotals::new(scenario, campaign);
     let mut kinds = FailureKinds::new(scenario, campaign.keeps);
     let mut stopped = None;
-    if let Some(results) = campaign.from.as_ref().filter(|_| campaign.guided.is_none())
+    if let Some(results) = &campaign.from
         && let Resumed::Interrupted(why) =
             totals.resume(results, &runner, &mut kinds, &observer.interrupt(Duration::ZERO))?
     {
@@ -317,7 +311,6 @@ pub(crate) fn simulate(
     // Failures are recorded as they are found: at a time limit it would be too late.
     let mut failures = Vec::new();
     let mut known = Vec::new();
-    let mut last = None;
     let mut undecided = None;
     let interrupt = observer.interrupt(grace_for(scenario));
     for kept in &kinds.kept {
@@ -330,7 +323,6 @@ pub(crate) fn simulate(
         }
         known.extend(round.known);
         undecided = undecided.take().or(round.undecided);
-        last = Some(round.entry);
     };
     let mut announcement = Announcement::new(preview);
     let stopped = stopped
@@ -341,15 +333,6 @@ pub(crate) fn simulate(
             failures.push(record_failure(&runner, &entry, &violation, &interrupt));
         }
     }
-    let failed = failures.iter().map(|failure| Entry {
-        seed: failure.seed,
-        run: failure.run,
-        plan: failure.plan.clone(),
-    });
-    let guided = campaign
-        .guided
-        .as_ref()
-        .map(|guidance| guidance.report(totals.results.runs, failed.chain(last)));
     let abandoned = totals.abandoned.take();
     abandoned.iter().for_each(|round| round.count_in(&mut totals));
     let mut simulation = totals.finish(scenario, campaign, failures, &kinds, stopped);
@@ -371,7 +354,7 @@ pub(crate) fn simulate(
         simulation.notes.push(Note::Other(note));
     }
     let sequel = Sequel::of(campaign, sampler).map(Box::new);
-    Ok(Simulation { guided, known, sequel, ..simulation })
+    Ok(Simulation { known, sequel, ..simulation })
 }
 
 impl Simulation {
@@ -710,7 +693,6 @@ impl<P: Protocol> Simulation<P> {
             measures: self.measures,
             lasted: self.lasted,
             digest: self.digest,
-            guided: self.guided,
         }
     }
 }

@@ -9,7 +9,7 @@ use splitbrain_invariants::interrupt::Interrupt;
 use crate::observer::Progress;
 use crate::scenario::Failure;
 use crate::scenario::facts::TailRuns;
-use crate::simulate::campaign::corpus::Entry;
+use crate::simulate::campaign::entry::Entry;
 use crate::simulate::campaign::kinds::FailureKinds;
 use crate::simulate::campaign::recording::record_failure;
 use crate::simulate::campaign::runner::{KnownRun, Round, Runner};

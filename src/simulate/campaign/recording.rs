@@ -9,7 +9,7 @@ use crate::protocol::panic_site::{RecordedPanic, recording};
 use crate::scenario::unreplayable::UnreplayableRun;
 use crate::scenario::{DETERMINISTIC, Failure, NO_PANIC};
 use crate::simulate::campaign::FailedRun;
-use crate::simulate::campaign::corpus::Entry;
+use crate::simulate::campaign::entry::Entry;
 use crate::simulate::campaign::runner::Runner;
 use crate::simulate::campaign::sampler::RunId;
 use crate::system::Replayed;

@@ -10,8 +10,8 @@ use crate::scenario::audit::KnownViolation;
 use crate::scenario::facts::TailRuns;
 use crate::scenario::unreplayable::UnreplayableRun;
 use crate::simulate::campaign::abandoned::AbandonedRound;
-use crate::simulate::campaign::corpus::Entry;
 use crate::simulate::campaign::determinism::run_twice;
+use crate::simulate::campaign::entry::Entry;
 use crate::simulate::campaign::sampler::{PACED_PER_TIMED, PacedRuns, RunId, RunKey, Sampler};
 use crate::simulate::campaign::totals::chain_digest;
 use crate::simulate::campaign::{Campaign, FailedRun};
@@ -80,10 +80,6 @@ pub(super) struct Runner<'a> {
     varies: bool,
     /// The kinds of run that would be made, had the campaign not begun without them.
     pub(super) lacks: Vec<String>,
-    /// The saved runs that are executed first.
-    corpus: &'a [Entry],
-    /// The number of the first sampled run.
-    first: u64,
     /// Measured by the first run, so that a time limit can interrupt it.
     pub(super) fitted: OnceLock<Arc<FittedStrategies>>,
     /// The failure that was recorded for its announcement, and need not be recorded again.
@@ -148,12 +144,6 @@ impl<'a> Runner<'a> {
         lacks.extend(campaign.revision().missing_runs(scenario, &strategy));
         let varies = campaign.revision() >= Revision::VARIED && strategy.can_vary(scenario);
 
-        let corpus = campaign.guided.as_ref().map_or(&[][..], |guidance| &guidance.corpus);
-        // Continue after the last run in the corpus.
-        let own = corpus.iter().filter(|entry| entry.seed == campaign.seed);
-        let after = own.map(|entry| entry.key().id.timed().saturating_add(1)).max();
-        let after = after.unwrap_or(0).min(u64::MAX - campaign.runs);
-        let first = campaign.first.max(sampler.run_number(after));
         let prepared = PreparedScenario::new(scenario);
         Ok(Runner {
             prepared,
@@ -170,8 +160,6 @@ impl<'a> Runner<'a> {
             adds_tail,
             varies,
             lacks,
-            corpus,
-            first,
             fitted: OnceLock::new(),
             announced: OnceLock::new(),
         })
@@ -281,15 +269,10 @@ impl<'a> Runner<'a> {
 
     /// Executes the campaign's requested run `index`, from 0, and the runs that follow it.
     pub(super) fn round(&self, index: u64) -> Round {
-        let nth = |offset| RunKey::decode(self.campaign.seed, self.first.wrapping_add(offset));
-        match index.checked_sub(self.corpus.len() as u64) {
-            Some(offset) => self.sampled_round(nth(offset)),
-            None => {
-                let saved = &self.corpus[index as usize];
-                let (entry, result) = self.repeat(saved.key(), saved.plan.clone());
-                self.begin_round(entry, result, self.look_up(nth(0)).is_paced())
-            }
-        }
+        self.sampled_round(RunKey::decode(
+            self.campaign.seed,
+            self.campaign.first.wrapping_add(index),
+        ))
     }
 
     /// Executes a sampled run, and the runs that follow it.

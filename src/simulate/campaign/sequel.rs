@@ -33,9 +33,9 @@ pub(crate) struct SequelLimits {
 }
 
 impl Sequel {
-    /// Returns `None` if the user has chosen the runs: a single one, or those of a corpus.
+    /// Returns `None` if the user has chosen a single run.
     pub(super) fn of(campaign: &Campaign, sampler: Sampler) -> Option<Sequel> {
-        let is_chosen = campaign.guided.is_some() || campaign.end() - campaign.first == 1;
+        let is_chosen = campaign.end() - campaign.first == 1;
         let campaign = || Campaign { from: None, twice: false, ..campaign.clone() };
         (!is_chosen).then(|| Sequel { campaign: campaign(), sampler })
     }

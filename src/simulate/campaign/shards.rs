@@ -119,10 +119,7 @@ fn runner<'a>(
     if let Some(capture) = capture_in(scenario) {
         return Err(capture.refusal("shards"));
     }
-    match campaign.guided {
-        Some(_) => Err("a guided campaign has no shards".to_string()),
-        None => Runner::new(scenario, campaign, sampler),
-    }
+    Runner::new(scenario, campaign, sampler)
 }
 
 impl CampaignState {

@@ -11,7 +11,7 @@ use crate::scenario::facts::Note;
 use crate::scenario::verdict::Evidence;
 use crate::scenario::{DETERMINISTIC, Failure};
 use crate::simulate::campaign::abandoned::AbandonedRound;
-use crate::simulate::campaign::corpus::Entry;
+use crate::simulate::campaign::entry::Entry;
 use crate::simulate::campaign::fitted::Fitted;
 use crate::simulate::campaign::kinds::{DistinctFailure, FailureKinds};
 use crate::simulate::campaign::runner::Runner;
@@ -250,7 +250,6 @@ impl CampaignTotals {
             marks: results.marks,
             measures: results.measures,
             digest,
-            guided: None,
         }
     }
 

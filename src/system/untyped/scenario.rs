@@ -95,7 +95,6 @@ fn untyped<P: Protocol>(
         lanes: map_vec(&scenario.lanes, |script| ClientScript {
             inputs: map_vec(&script.inputs, |(to, value)| (*to, input(value))),
         }),
-        asked_once: scenario.asked_once,
         offered: scenario.offered.as_ref().map(|offered| match offered {
             InputGuard::Nodes(_) => InputGuard::Nodes(|_, _, _| via_rules()),
             InputGuard::About(..) => InputGuard::About(|_| via_rules(), |_, _| via_rules()),

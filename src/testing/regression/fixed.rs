@@ -11,6 +11,7 @@ use crate::testing::progress::print_uncaptured;
 use crate::testing::regression::folder::{Objection, SavedFile, TestObservers};
 use crate::util::lists::distinct;
 use crate::util::words::pluralize;
+use crate::util::words::to_strings;
 
 /// Checks each file in its scenario.
 #[inline]
@@ -68,7 +69,11 @@ fn print_pass(
 
 /// A file does not record every assumption, so a narrower one may be the only fix.
 fn print_assumptions(declared: &AnyScenario, mut remarks: Vec<String>) {
-    eprintln!("scenario `{}`: {}", declared.name, declared.in_words().join("; "));
+    eprintln!(
+        "scenario `{}`: {}",
+        declared.name,
+        to_strings(&declared.exploration_bounds()).join("; ")
+    );
     remarks.extend(scenario_notes(declared));
     distinct(remarks).iter().for_each(|note| eprintln!("note: {note}"));
 }

@@ -193,8 +193,8 @@ fn forged_messages_reach_a_restarted_node_but_not_a_crashed_one() {
 #[test]
 fn the_bounds_list_the_byzantine_nodes_and_their_messages() {
     let scenario = with_byzantine(three(false).names(&["general"])).max_forgeries(3);
-    pin_lines(&scenario.in_words()[2..4]);
-    pin_lines(&scenario.runs_in_words()[1..]);
+    pin_lines(&scenario.exploration_bounds()[2..4]);
+    pin_lines(&scenario.simulation_bounds()[1..]);
 }
 
 #[test]

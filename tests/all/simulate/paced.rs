@@ -3,7 +3,7 @@
 use splitbrain::engine::NoObserver;
 use splitbrain::settings::Clocks;
 use splitbrain::simulate::{
-    Campaign, FaultKinds, Guidance, MinAvailable, Plan, Plans, Preset, RunId, Sampler, Simulation,
+    Campaign, FaultKinds, MinAvailable, Plan, Plans, Preset, RunId, Sampler, Simulation,
     SimulationConfig, plan_of, plan_under, record, simulate_with,
 };
 use splitbrain::testing::SimulationOptions;
@@ -238,19 +238,6 @@ fn a_short_fault_phase_leaves_time_to_warm_up() {
         .simulate(2, 1);
     checked.assert_holds();
     assert!(checked.covered.paced_runs > 0);
-}
-
-#[test]
-fn paced_runs_continue_after_their_corpus() {
-    let mut corpus = Vec::new();
-    for last in [3, 6] {
-        let guided = Some(Guidance { corpus, ..Guidance::default() });
-        let result =
-            simulated(&writer(), &Campaign { guided, ..Campaign::new(4, 1) }, Sampler::Paced);
-        assert_eq!(result.paced.runs, 4);
-        corpus = result.guided.expect("a corpus").corpus;
-        assert_eq!(corpus.last().map(|entry| RunId::of(entry.run)), Some(RunId::Paced(last, 0)));
-    }
 }
 
 #[test]

@@ -19,7 +19,6 @@ pub mod live;
 #[cfg(feature = "engine")]
 pub mod protocols;
 pub mod random;
-mod released;
 #[cfg(feature = "engine")]
 pub mod schedules;
 pub mod skipped;

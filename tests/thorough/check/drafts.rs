@@ -4,6 +4,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 
 use splitbrain::engine::NoObserver;
+use splitbrain::explore::ExploreOptions;
 use splitbrain::report::{Assumption, Note};
 use splitbrain::settings::{Clocks, TimerBound};
 use splitbrain::simulate::{Campaign, FaultKinds, SimulationConfig, StallKind, plan_of};
@@ -260,7 +261,8 @@ fn what_no_engine_has_covered_is_no_pass() {
             checked.verdict
         );
     }
-    let stopped = correct().explore_within(Duration::from_millis(10));
+    let stopped = correct()
+        .explore_using(&ExploreOptions::new().reduce(false).time(Duration::from_millis(10)));
     assert!(!has_no_violation(&stopped));
 }
 

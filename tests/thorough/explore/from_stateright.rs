@@ -178,7 +178,7 @@ fn a_pass_states_its_fairness_and_the_boundary() {
     let scenario = Graph::new(&[(0, 0), (0, GOOD), (0, OUTSIDE)]).scenario();
     scenario.check().assert_holds();
     pin(&scenario.explore().verdict);
-    pin_lines(&scenario.in_words());
+    pin_lines(&scenario.exploration_bounds());
 }
 
 #[test]

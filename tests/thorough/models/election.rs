@@ -48,9 +48,9 @@ fn rings_hold_in_any_order_of_names() {
 /// assumption.
 #[test]
 fn without_its_assumption_the_bully_breaks_in_two_steps() {
-    pin_lines(&scenario("bully-calls", &[]).in_words());
+    pin_lines(&scenario("bully-calls", &[]).exploration_bounds());
     let without = scenario("bully-calls", &[("synchrony", 0)]);
-    assert!(!without.in_words().concat().contains("`Answer`"));
+    assert!(!without.exploration_bounds().iter().any(|it| it.to_string().contains("`Answer`")));
     let report = run_search(&without, &typed::up_to(200_000));
     let first = &report.found[0];
     pin(&first.reason);

@@ -18,10 +18,10 @@ fn scenario(name: &str, settings: Settings<'_>) -> Scenario<Swim> {
 /// Every verdict states the assumption.
 #[test]
 fn without_timing_assumptions_a_healthy_member_is_declared_dead() {
-    pin_lines(&scenario("patient", &[]).in_words());
+    pin_lines(&scenario("patient", &[]).exploration_bounds());
     let mut untimed = scenario("patient", &[("suspicion", 0)]);
     untimed.patience.clear();
-    pin_lines(&untimed.in_words());
+    pin_lines(&untimed.exploration_bounds());
     let report = run_search(&untimed, &typed::only("no-false-death", 100_000));
     pin(&report.found[0].reason);
     let three_timeouts = vec![Step::new(NodeId(0), Act::Timeout(Timer::Probe)); 3];

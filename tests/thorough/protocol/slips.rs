@@ -122,8 +122,12 @@ fn an_endless_loop_is_named_and_ends_the_process_after_the_time_limit() {
 
 #[test]
 fn an_endless_timeout_is_named_in_a_simulation() {
-    let work =
-        || drop(scenario(Slip::EndlessTimeout).simulate_within(1, 1, Duration::from_secs(1)));
+    let work = || {
+        drop(
+            scenario(Slip::EndlessTimeout)
+                .simulate_using(&SimulationOptions::new(1, 1).time(Duration::from_secs(1))),
+        )
+    };
     let Some((code, printed)) = in_child(&ONE_SECOND, work) else { return };
     assert_eq!(code, Some(3), "{printed}");
     pin_masked(line_with(&printed, "warning:"));

@@ -67,7 +67,7 @@ fn the_jugs_have_16_states_and_4_gallons_take_6_steps() {
 #[test]
 fn a_transition_system_is_described_and_rendered_without_nodes() {
     let scenario = die_hard::scenario();
-    pin_lines(&scenario.in_words());
+    pin_lines(&scenario.exploration_bounds());
     let svg = scenario.explore().render().expect("it can be done").to_svg();
     let step = "pour big into small <tspan class=\"came\">small: 2 → 3, big: 5 → 4</tspan>";
     assert!(svg.contains(step), "{svg}");

@@ -138,12 +138,8 @@ fn chosen() -> Invariant<Duel> {
 }
 
 fn chosen_despite_loss() -> Invariant<Duel> {
-    Invariant::recovers_despite_loss(
-        "chosen",
-        "A proposer finishes.",
-        RecoveryConfig::default(),
-        has_finished,
-    )
+    Invariant::recovers("chosen", "A proposer finishes.", RecoveryConfig::default(), has_finished)
+        .despite_loss()
 }
 
 fn proposers(acceptors: u8, proposers: usize, timer: bool) -> Scenario<Duel> {

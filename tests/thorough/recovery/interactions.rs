@@ -593,7 +593,9 @@ fn a_false_claim_on_set_links_does_not_hang() {
         one_request(Dedup { claims }, 2).links(Links::Set).faults(faults).may_crash([N1])
     };
     scenario(false).explore().assert_holds();
-    scenario(true).explore_within(Duration::from_secs(30)).assert_holds();
+    scenario(true)
+        .explore_using(&ExploreOptions::new().reduce(false).time(Duration::from_secs(30)))
+        .assert_holds();
 }
 
 /// n0 raises its ballot on each retry. n1 wrongly discards ballots above 3.

@@ -151,12 +151,11 @@ fn a_loop_that_renumbers_its_messages_is_fair() {
 
 #[test]
 fn recovering_after_loss_does_not_excuse_the_case_without_loss() {
-    let recovered = Invariant::<Trap>::recovers_despite_loss(
-        "well",
-        "It is.",
-        RecoveryConfig::default(),
-        |_, nodes| require(nodes[0].state == 1, "the timer has not fired"),
-    );
+    let recovered =
+        Invariant::<Trap>::recovers("well", "It is.", RecoveryConfig::default(), |_, nodes| {
+            require(nodes[0].state == 1, "the timer has not fired")
+        })
+        .despite_loss();
     let scenario = Scenario::new("chatter", Trap::Chatters, 2).invariant(recovered);
     assert_verdict(&explore_verdict(&scenario, &Limits::default()), "inconclusive");
 }
@@ -322,8 +321,8 @@ fn a_message_to_a_node_that_is_down_is_lost_only_where_loss_is_allowed() {
         .may_crash([NodeId(1)]);
     let verdict = explore_verdict(&recovers(scenario.clone(), has_received), &Limits::default());
     assert_verdict(&verdict, "holds");
-    let lossy =
-        Invariant::recovers_despite_loss("well", "It is.", RecoveryConfig::default(), has_received);
+    let lossy = Invariant::recovers("well", "It is.", RecoveryConfig::default(), has_received)
+        .despite_loss();
     let verdict = explore_verdict(&scenario.invariant(lossy), &Limits::default());
     assert_verdict(&verdict, "violated");
 }

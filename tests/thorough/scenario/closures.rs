@@ -103,7 +103,7 @@ fn capturing(n: u8) -> Vec<Scenario<Counter>> {
         I::quiescent_capturing("p", "", is_done),
         I::converges_capturing("p", "", 1.s(), is_done),
         I::recovers_capturing("p", "", RecoveryConfig::default(), is_done),
-        I::recovers_despite_loss_capturing("p", "", RecoveryConfig::default(), is_done),
+        I::recovers_capturing("p", "", RecoveryConfig::default(), is_done).despite_loss(),
     ];
     let goals = [
         G::node_capturing("p", "", move |node| node.state == n),

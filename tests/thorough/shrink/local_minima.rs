@@ -110,7 +110,7 @@ fn only_a_search_of_the_scenario_claims_its_bounds() {
     let scenario = Scenario::new("puppet", Puppet, 1).client(script).invariant(empty);
     let checked = scenario.explore();
     let found = checked.assert_violates("empty");
-    let bounds = scenario.in_words();
+    let bounds = Vec::from_iter(scenario.exploration_bounds().iter().map(ToString::to_string));
     assert_eq!(found.minimality.describe(&bounds), "the shortest within the scenario's bounds");
     let shrunk = shrink(&scenario, &found.steps, "empty", None, Effort::default(), &mut NoObserver);
     assert_eq!(shrunk.unwrap().minimality.describe(&bounds), "a bounded search found none shorter");

@@ -6,11 +6,13 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use splitbrain::engine::{Interrupt, Observer, Progress, Replay, replay};
+use splitbrain::explore::ExploreOptions;
 use splitbrain::explore::{Limits, explore};
 use splitbrain::invariants::interrupt::poll;
 use splitbrain::report::SimulateReport;
 use splitbrain::shrink::{Effort, Minimality, shrink};
-use splitbrain::simulate::{Campaign, CampaignState, Guidance, SimulationConfig, simulate};
+use splitbrain::simulate::{Campaign, CampaignState, SimulationConfig, simulate};
+use splitbrain::testing::SimulationOptions;
 use splitbrain::{
     Goal, Invariant, InvariantResult, NodeId, Nothing, Outbox, Protocol, Scenario, Span, Units,
     Verdict, data,
@@ -120,12 +122,7 @@ fn assert_stopped(verdict: &Verdict, reason: &str) {
 #[test]
 fn an_endless_run_or_monitor_is_interrupted_and_not_counted() {
     let one = || Campaign::new(5, 1);
-    let campaigns = [
-        one(),
-        Campaign { threads: 3, ..one() },
-        Campaign { twice: true, ..one() },
-        Campaign { guided: Some(Guidance::default()), ..one() },
-    ];
+    let campaigns = [one(), Campaign { threads: 3, ..one() }, Campaign { twice: true, ..one() }];
     for scenario in [endless_runs(), endless_monitor()] {
         for campaign in &campaigns {
             let mut fuse = Fuse::after(50);
@@ -225,10 +222,17 @@ fn a_counterexample_is_saved_even_if_there_is_no_time_to_render_it() {
 fn checks_in_tests_take_a_time_limit() {
     let limit = Duration::from_millis(20);
     for scenario in [endless_runs(), endless_monitor()] {
-        pin(&first_clause(&scenario.simulate_within(3, 1, limit).verdict));
-        pin(&first_clause(&scenario.explore_within(limit).verdict));
+        pin(&first_clause(
+            &scenario.simulate_using(&SimulationOptions::new(3, 1).time(limit)).verdict,
+        ));
+        pin(&first_clause(
+            &scenario.explore_using(&ExploreOptions::new().reduce(false).time(limit)).verdict,
+        ));
     }
     let ample = Duration::from_secs(86_400);
-    counters(1.s()).simulate_within(3, 1, ample).assert_holds();
-    counters(1.s()).depth(5).explore_within(ample).assert_holds();
+    counters(1.s()).simulate_using(&SimulationOptions::new(3, 1).time(ample)).assert_holds();
+    counters(1.s())
+        .depth(5)
+        .explore_using(&ExploreOptions::new().reduce(false).time(ample))
+        .assert_holds();
 }

@@ -4,7 +4,6 @@ mod allowed;
 mod campaigns;
 mod crash_bugs;
 mod exposed;
-mod guidance;
 mod injected;
 mod interrupts;
 mod measures;

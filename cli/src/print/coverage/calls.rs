@@ -1,7 +1,7 @@
 //! The table of handler calls: one row per kind of message, timer or input, and one column per
 //! variant of the node's state.
 
-use splitbrain::explore::coverage::{Arm, Category, Coverage, Kind};
+use splitbrain::explore::coverage::{Arm, Category, Coverage, KindCount};
 use splitbrain::report::ExploreReport;
 
 use super::nodes;
@@ -55,7 +55,7 @@ struct Column {
 }
 
 impl Column {
-    fn new(title: &str, kinds: &[Kind], cell: impl Fn(&Kind) -> String) -> Column {
+    fn new(title: &str, kinds: &[KindCount], cell: impl Fn(&KindCount) -> String) -> Column {
         let (first, second) = title.rsplit_once(' ').unwrap_or(("", title));
         let title = (first.to_string(), second.to_string());
         Column { title, cells: kinds.iter().map(cell).collect() }
@@ -114,7 +114,7 @@ fn table(page: &mut Page, coverage: &Coverage, names: &[&str]) {
 }
 
 /// Counts the calls in local states that were not inspected or have no variant.
-fn unclassified(kind: &Kind) -> Arm {
+fn unclassified(kind: &KindCount) -> Arm {
     let calls = kind.calls - kind.by_variant.iter().map(|arm| arm.calls).sum::<u64>();
     let idle = kind.idle - kind.by_variant.iter().map(|arm| arm.idle).sum::<u64>();
     Arm { calls, idle }
@@ -129,7 +129,7 @@ fn arm(arm: Arm) -> String {
 }
 
 /// Returns the number of idle calls, for the kinds to which that applies.
-fn idle(kind: &Kind) -> String {
+fn idle(kind: &KindCount) -> String {
     match kind.sort {
         Category::Message | Category::Timer | Category::Input => count(kind.idle),
         Category::Fault | Category::Event | Category::Goal => String::new(),
@@ -147,7 +147,7 @@ fn sort(sort: Category) -> &'static str {
     }
 }
 
-fn label(kind: &Kind) -> String {
+fn label(kind: &KindCount) -> String {
     match (kind.sort, kind.name.is_empty()) {
         (Category::Fault, _) => kind.name.clone(),
         (category, true) => sort(category).to_string(),

@@ -61,7 +61,8 @@ fn commands(body: &mut String, contents: &Contents<'_>, index: usize) {
 /// Draws a counterexample as its model describes it. That needs a replay, which is left out if it
 /// may differ, or if rendering was interrupted.
 fn to_svg(model: &dyn AnyModel, found: &CounterexampleReport) -> String {
-    let replays = found.invariant != splitbrain::DETERMINISTIC && !found.story.steps.is_empty();
+    let replays =
+        found.invariant != splitbrain::settings::DETERMINISTIC && !found.story.steps.is_empty();
     let replayed = replays.then(|| model.to_svg(&found.file, "the counterexample").ok());
     replayed.flatten().unwrap_or_else(|| found.story.to_svg())
 }

@@ -2,7 +2,6 @@
 
 mod buggy;
 mod logs;
-mod released;
 mod saved;
 
 use std::io::{Read, Write};

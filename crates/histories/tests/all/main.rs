@@ -6,7 +6,6 @@ mod formats;
 mod linearize;
 #[cfg(feature = "online")]
 mod online;
-mod released;
 mod transactions;
 mod workloads;
 

@@ -13,12 +13,6 @@ use crate::versions::Model;
 const MAX_CLOCK_ERROR: Span = Span::millis(10 * 365 * 24 * 3600 * 1000);
 
 impl<P: Program> Process<P> {
-    /// Selects the kernel model V2, to replay a file that does not contain these settings.
-    #[doc(hidden)]
-    pub fn kernel_v2(&mut self) -> &mut Self {
-        self.kernel(Model::V2)
-    }
-
     /// Selects a version of the kernel, to replay a file that does not contain these settings.
     #[doc(hidden)]
     pub fn kernel(&mut self, version: Model) -> &mut Self {

@@ -24,7 +24,6 @@ mod power_failures;
 mod real_kernel;
 mod real_network;
 mod real_sockets;
-mod released;
 mod saved;
 mod sealed;
 mod semantics;

@@ -342,7 +342,7 @@ fn simulations_merge_writes_and_searches_say_that_they_do_not() {
     let scenario = case(Case::ReaderPerLine);
     scenario.simulate(100, 1).assert_violates("correct");
     scenario.explore().assert_holds();
-    pin_lines(&scenario.in_words());
+    pin_lines(&scenario.exploration_bounds());
 }
 
 #[test]
@@ -460,6 +460,6 @@ fn a_busy_loop_on_any_call_or_on_the_clock_makes_progress() {
 fn unsimulated_behavior_is_printed_as_an_assumption() {
     let scenario = case(Case::Assumed);
     scenario.explore().assert_holds();
-    pin_lines(&scenario.in_words());
-    pin_lines(&scenario.runs_in_words());
+    pin_lines(&scenario.exploration_bounds());
+    pin_lines(&scenario.simulation_bounds());
 }

@@ -232,7 +232,7 @@ fn searches_deliver_late_by_default_and_say_so() {
     pin(&crate::rendered_steps(&checked));
     scenario.protocol.late_deliveries(0);
     scenario.explore().assert_holds();
-    pin_lines(&scenario.in_words());
+    pin_lines(&scenario.exploration_bounds());
 }
 
 #[test]

@@ -158,6 +158,3 @@ fn scenario<R: Rules>(name: Option<&str>) -> Scenario<Bank<R>> {
         ))
         .goal(Goal::nodes("sent", "Ben has sent a coin.", |_, accounts| accounts[1].state.sent > 0))
 }
-
-#[doc(hidden, no_inline)]
-pub use crate::compat::lesson_8::*;

@@ -126,6 +126,3 @@ fn scenario<V: View>(bug: Option<&str>) -> Scenario<Bank<V>> {
             .named("always", "Each coin moves from Anna to Ben in one step, and eventually does."),
     )
 }
-
-#[doc(hidden, no_inline)]
-pub use crate::compat::lesson_9::*;

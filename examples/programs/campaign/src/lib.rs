@@ -9,9 +9,10 @@ use std::time::Duration;
 use splitbrain::Scenario;
 use splitbrain::counterexample::{Counterexample, FoundBy};
 use splitbrain::engine::{NoObserver, Saved};
+use splitbrain::explore::ExploreOptions;
 use splitbrain::shrink::Minimality;
 use splitbrain::simulate::{Campaign, Failure, Outcome, Simulation, plan_of, record};
-use splitbrain::testing::Checked;
+use splitbrain::testing::{Checked, SimulationOptions};
 
 /// The number of runs after which [`assert_finds`] gives up.
 const MAX_RUNS: u64 = 2048;
@@ -20,7 +21,7 @@ const MAX_KINDS: usize = 32;
 
 /// Simulates `runs` runs from seed 1, unless `RUNS` or `SEED` is set.
 pub fn simulate<P: Saved>(scenario: &Scenario<P>, runs: u64) -> Checked<P> {
-    let checked = scenario.simulate_within(number("RUNS", runs), number("SEED", 1), time_limit());
+    let checked = scenario.simulate_using(&SimulationOptions::new(number("RUNS", runs), number("SEED", 1)).time(time_limit()));
     println!("{}: {} runs, {} steps", scenario.name, checked.covered.runs, checked.covered.steps);
     print_counterexample(checked)
 }
@@ -84,7 +85,7 @@ fn survey<P: Saved>(scenario: &Scenario<P>, runs: Range<u64>) -> Simulation<P> {
 
 /// Explores the scenario to the end, or to the first violation.
 pub fn explore<P: Saved>(scenario: &Scenario<P>) -> Checked<P> {
-    let checked = scenario.explore_within(time_limit());
+    let checked = scenario.explore_using(&ExploreOptions::new().reduce(false).time(time_limit()));
     println!("{}: {} states", scenario.name, checked.covered.states);
     print_counterexample(checked)
 }

@@ -6,7 +6,6 @@ use crate::Value;
 use std::collections::BTreeMap;
 
 /// A borrowed view of an operation that may have taken effect.
-#[doc(alias = "Told")]
 pub struct OperationRef<'a, S: Specification> {
     /// Its number in the history.
     pub number: usize,

@@ -36,7 +36,7 @@ pub(super) fn agreement<P: AtomicCommit>() -> Invariant<P> {
 
 /// Condition AC5, strengthened: the failed site need not recover.
 pub(super) fn outcome_known<P: AtomicCommit>() -> Invariant<P> {
-    Invariant::recovers_despite_loss(
+    Invariant::<P>::recovers(
         "outcome-known",
         "Without further faults every site that is up comes to know the outcome, even if the \
          coordinator stays down.",
@@ -47,6 +47,7 @@ pub(super) fn outcome_known<P: AtomicCommit>() -> Invariant<P> {
             None => Ok(()),
         },
     )
+    .despite_loss()
 }
 
 /// What two-phase commit cannot do.

@@ -72,7 +72,7 @@ pub(super) fn integrity(byzantine_sender: bool) -> Invariant<System> {
 
 /// If an honest sender broadcasts, every honest node eventually delivers.
 pub(super) fn validity() -> Invariant<System> {
-    Invariant::recovers_despite_loss(
+    Invariant::<System>::recovers(
         "validity",
         "If an honest sender broadcasts, every honest node delivers in the end.",
         RECOVERY,
@@ -88,13 +88,14 @@ pub(super) fn validity() -> Invariant<System> {
             }
         },
     )
+    .despite_loss()
 }
 
 /// If one honest node delivers, all eventually do.
 ///
 /// With an honest sender, this follows from integrity and validity.
 pub(super) fn totality() -> Invariant<System> {
-    Invariant::recovers_despite_loss(
+    Invariant::<System>::recovers(
         "totality",
         "If one honest node delivers, every honest node does in the end.",
         RECOVERY,
@@ -105,6 +106,7 @@ pub(super) fn totality() -> Invariant<System> {
             _ => Ok(()),
         },
     )
+    .despite_loss()
 }
 
 /// Every honest node has delivered.

@@ -104,12 +104,13 @@ pub(super) fn execution_consistency() -> Invariant<EPaxos> {
 
 /// Liveness under every schedule after faults stop, while a majority is up.
 pub(super) fn all_executed() -> Invariant<EPaxos> {
-    Invariant::recovers_despite_loss(
+    Invariant::recovers(
         "all-executed",
         "Without further faults every replica that is up executes all instances that it knows of.",
         RecoveryConfig::default(),
         nothing_is_pending,
     )
+    .despite_loss()
 }
 
 /// The same for a single timed run. A simulation leaves dozens of instances open, which have too

@@ -108,7 +108,7 @@ pub(super) fn no_divergence() -> Invariant<Kafka> {
 
 /// The partition recovers after faults stop.
 pub(super) fn in_sync_in_the_end() -> Invariant<Kafka> {
-    Invariant::recovers_despite_loss(
+    Invariant::<Kafka>::recovers(
         "in-sync-in-the-end",
         "Without further faults every broker that runs comes to be in the ISR, to have the \
          leader's log, and to know that all of it is committed, unless the last member of the ISR \
@@ -116,6 +116,7 @@ pub(super) fn in_sync_in_the_end() -> Invariant<Kafka> {
         RecoveryConfig::default(),
         |_, nodes| are_in_sync(nodes),
     )
+    .despite_loss()
 }
 
 fn are_in_sync(nodes: &Nodes<Kafka>) -> InvariantResult {

@@ -55,7 +55,7 @@ pub(super) fn serializable() -> Invariant<Percolator> {
 
 /// No lock blocks a transaction forever.
 pub(super) fn transactions_end() -> Invariant<Percolator> {
-    Invariant::recovers_despite_loss(
+    Invariant::<Percolator>::recovers(
         "transactions-end",
         "Without further faults every client that is up comes to the end of its transaction.",
         RecoveryConfig::default(),
@@ -72,6 +72,7 @@ pub(super) fn transactions_end() -> Invariant<Percolator> {
             Ok(())
         },
     )
+    .despite_loss()
 }
 
 /// The normal case.

@@ -96,13 +96,14 @@ pub(super) fn views_only_grow() -> Invariant<Viewstamped> {
 
 /// Liveness, as long as at most f replicas are without a log.
 pub(super) fn all_catch_up() -> Invariant<Viewstamped> {
-    Invariant::recovers_despite_loss(
+    Invariant::recovers(
         "all-catch-up",
         "Without further faults all replicas come to be in one view and to execute its whole log, \
          unless more than f have lost theirs.",
         RecoveryConfig::default(),
         have_caught_up,
     )
+    .despite_loss()
 }
 
 fn have_caught_up(group: &Viewstamped, nodes: &Nodes<Viewstamped>) -> InvariantResult {

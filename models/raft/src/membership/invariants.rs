@@ -90,7 +90,7 @@ fn check_adjacent<S: StateMachine>(
 /// Without further faults, the servers elect a leader that completes any change in progress. For
 /// that it must commit an entry of its own term ([`Options::noop`](super::super::Options)).
 pub(super) fn changes_end<S: StateMachine>() -> Invariant<Raft<S>> {
-    Invariant::recovers_despite_loss(
+    Invariant::recovers(
         "changes-end",
         "Without further faults, the running servers eventually have a leader that can commit, and \
          no membership change is left incomplete.",
@@ -105,6 +105,7 @@ pub(super) fn changes_end<S: StateMachine>() -> Invariant<Raft<S>> {
             }
         },
     )
+    .despite_loss()
 }
 
 /// A configuration in a log, and the previous one, if any.

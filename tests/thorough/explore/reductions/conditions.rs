@@ -242,7 +242,12 @@ fn whatever_reads_messages_or_counts_steps_gets_the_full_search() {
 fn a_shallow_violation_has_a_shortest_trace() {
     let scenario = ring(Ring::Echo(3), Links::Set).invariant(below(3));
     let (_, file) = scenario.explore_using(&ExploreOptions::new()).counterexample.unwrap();
-    assert_eq!(file.minimality, Minimality::Shortest { within: scenario.in_words() });
+    assert_eq!(
+        file.minimality,
+        Minimality::Shortest {
+            within: Vec::from_iter(scenario.exploration_bounds().iter().map(ToString::to_string))
+        }
+    );
 }
 
 #[test]

@@ -25,7 +25,7 @@ use splitbrain::testing::{SimulationOptions, assert_fixed};
 use splitbrain::*;
 use test_support::effort;
 use test_support::engine::{explore_both, require};
-use test_support::golden::{panic_message, pin};
+use test_support::golden::{panic_message, pin, pin_lines};
 
 type Connected = Scenario<WithConnections<Scripted>>;
 
@@ -192,7 +192,7 @@ fn the_watch_misses_a_revision_after_a_reset_or_a_crash() {
     watch::scenario(true, 0, 0).check().assert_holds();
     let repaired = watch::scenario(false, 1, 1);
     repaired.check().assert_holds();
-    pin(&repaired.in_words().join("\n"));
+    pin_lines(&repaired.exploration_bounds());
     explore_both(&repaired, &Limits::default());
 }
 

@@ -13,7 +13,7 @@ use splitbrain::testing::{CheckOptions, SimulationOptions, assert_fixed, assert_
 use splitbrain::*;
 use test_support::effort;
 use test_support::engine::{explore_both, require};
-use test_support::golden::{panic_message, pin};
+use test_support::golden::{panic_message, pin, pin_lines};
 
 use super::caller::{CLIENT, Caller, PRIMARY, Reaction, Server, answered, durable};
 use super::script::Command::{Close, Keep, Send, SendOnKept};
@@ -273,7 +273,7 @@ fn a_late_request_ends_the_next_kafka_transaction() {
         kafka_txn::scenario(true).with_tcp(1).check().assert_violates("as-asked");
         kafka_txn::scenario(false).with_tcp(1).check().assert_no_violation();
     }
-    pin(&kafka_txn::scenario(false).with_tcp(1).in_words().join("\n"));
+    pin_lines(&kafka_txn::scenario(false).with_tcp(1).exploration_bounds());
 }
 
 #[test]

@@ -11,7 +11,7 @@ use splitbrain::testing::{
 };
 use splitbrain::*;
 use test_support::engine::{assert_verdict, require, run_search};
-use test_support::golden::{line_with, panic_message, pin};
+use test_support::golden::{line_with, panic_message, pin, pin_lines};
 
 const SOURCE: NodeId = NodeId(0);
 
@@ -96,7 +96,7 @@ fn a_cut_needs_a_relay_and_adds_no_states() {
         explored.states
     };
     assert_eq!(states(informed().despite_cuts(1)), states(informed()));
-    pin(&gossip(true, 3, informed().despite_cuts(1)).in_words().join("\n"));
+    pin_lines(&gossip(true, 3, informed().despite_cuts(1)).exploration_bounds());
 }
 
 #[test]
