@@ -274,8 +274,8 @@ fn search_stateright<M: baselines::Checkable>(engine: Engine, model: M) -> Outco
 /// Returns the limits that give the same state space as the other checkers. Obsolete messages are
 /// kept, and only [`Engine::Symmetry`] uses symmetry reduction.
 fn limits(engine: Engine) -> Limits {
-    let by_name = (engine.sequential() != Engine::Symmetry).then_some(usize::MAX);
-    Limits { full: true, threads: engine.threads(), by_name, ..Limits::default() }
+    let symmetry_from = (engine.sequential() != Engine::Symmetry).then_some(usize::MAX);
+    Limits { keep_obsolete: true, threads: engine.threads(), symmetry_from, ..Limits::default() }
 }
 
 fn counts_of<P: Protocol>(exploration: &Exploration<P>) -> Result<Counts, String> {

@@ -333,7 +333,7 @@ pub(super) fn explore(
         model.prefix_needs(request).map_or(Error::Scenario(reason), |it| RequestError(it).into())
     })?;
     explored.searched.facts.notes.extend(model.parameter_notes(request, &explored.verdict));
-    if limits.ways > 1 {
+    if limits.distinct > 1 {
         explore::add_counterexamples(&scenario, &mut explored, limits, observer)
             .map_err(Error::Scenario)?;
     }

@@ -398,7 +398,13 @@ impl CheckState {
         };
         let invariants = self.scenario.invariants.iter().map(|one| (one.name, status(one)));
         invariants
-            .chain(self.scenario.storm.progress.iter().map(|goal| (goal.name, sampled(goal.name))))
+            .chain(
+                self.scenario
+                    .simulation
+                    .progress
+                    .iter()
+                    .map(|goal| (goal.name, sampled(goal.name))),
+            )
             .collect()
     }
 }

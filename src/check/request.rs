@@ -80,7 +80,7 @@ impl CheckRequest {
 
     /// Returns the value of `SimulationConfig::repeats` with which a scenario is simulated.
     pub(super) fn repeats_in(&self, scenario: &AnyScenario) -> Option<bool> {
-        let config = &scenario.storm;
+        let config = &scenario.simulation;
         // A progress goal may need requests after faults stop.
         if self.runs.is_some() || config.progress.is_some() {
             return self.repeats.or(config.repeats);

@@ -86,7 +86,7 @@ pub(super) struct Sampling {
 impl Sampling {
     pub(super) fn new(scenario: &AnyScenario, request: &CheckRequest, budget: Budget) -> Sampling {
         let mut scenario = scenario.clone();
-        scenario.storm.repeats = request.repeats_in(&scenario);
+        scenario.simulation.repeats = request.repeats_in(&scenario);
         let costs = Costs::of(&scenario);
 
         let mut safety = scenario.clone();
@@ -175,14 +175,14 @@ impl Sampling {
         let [Series { scenario, open: Some(_), .. }] = &self.series[..] else { return };
         let length = |it: &SimulationConfig<AnyProtocol>| (it.stormy, it.healed, it.steps);
         if !self.costs.needs_long_runs
-            || length(&scenario.storm) != length(&SimulationConfig::default())
+            || length(&scenario.simulation) != length(&SimulationConfig::default())
             || checks_liveness(scenario)
         {
             return;
         }
 
         let mut long = Series::new(scenario.clone());
-        long.scenario.storm.stormy = scenario.storm.stormy * LONG_RUN_FACTOR;
+        long.scenario.simulation.stormy = scenario.simulation.stormy * LONG_RUN_FACTOR;
         let seed = self.seed.wrapping_add(SERIES_SEEDS);
         let measure = || RoundSource::new(&long.scenario, seed, MAX_STEPS);
         match observer.interrupt(Duration::ZERO).run(measure) {
@@ -388,7 +388,7 @@ impl Sampling {
 
     pub(super) fn sends_scripts_once(&self) -> bool {
         let scenario = self.scenario();
-        !scenario.lanes.is_empty()
+        !scenario.scripts.is_empty()
             && !scenario.generates_requests()
             && !scenario.repeats()
             && !scenario.retries()
@@ -506,7 +506,7 @@ impl Sampling {
     /// Returns the note on added runs that have reached the scenario's limit on steps.
     pub(super) fn excused_truncation(&self) -> Option<Note> {
         let runs = self.truncated_runs();
-        let truncated = Omission::TruncatedRuns { runs, steps: self.scenario().storm.steps };
+        let truncated = Omission::TruncatedRuns { runs, steps: self.scenario().simulation.steps };
         (runs > 0 && self.excuses_truncation)
             .then(|| Note::Other(format!("in simulation, {truncated}")))
     }

@@ -98,7 +98,7 @@ impl CheckState {
 
     /// The walks of the diagnosis are too short to meet a wide bound.
     fn has_bounds(&self) -> bool {
-        let AnyScenario { depth, boundary: constraint, timers, .. } = &self.scenario;
+        let AnyScenario { depth, constraint, timers, .. } = &self.scenario;
         depth.is_some()
             || constraint.is_some()
             || timers.iter().any(|rule| self.scenario.reset_budget(rule).is_none())
@@ -139,7 +139,7 @@ impl CheckState {
         if self.sampling.is_some() && self.request.runs.is_some() {
             return Vec::new();
         }
-        let progress = self.scenario.storm.progress.iter().map(|goal| {
+        let progress = self.scenario.simulation.progress.iter().map(|goal| {
             format!(
                 "no search checks the progress goal `{}`: state it with Invariant::responds or \
                  Invariant::recovers, or call `simulate`",

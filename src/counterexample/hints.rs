@@ -135,7 +135,7 @@ impl<P: Protocol> Counterexample<P> {
             self.steps.iter().filter(|step| is_input(&step.act)).count()
         };
         let clients =
-            scenario.lanes.iter().zip(0..).map(|(script, client)| (script, ClientId(client)));
+            scenario.scripts.iter().zip(0..).map(|(script, client)| (script, ClientId(client)));
         let mut repeating = clients.filter(|(script, client)| sent(*client) > script.inputs.len());
         // The options of a check may have overridden the scenario.
         let may_repeat = scenario.repeats()

@@ -198,7 +198,7 @@ impl Counterexample {
         if links == Links::Set {
             steps.retain(|step| !matches!(step.act, Act::Drop { .. } | Act::Duplicate { .. }));
         }
-        let nodes = self.nodes.max(scenario.least_nodes.min(scenario.nodes));
+        let nodes = self.nodes.max(scenario.min_nodes.min(scenario.nodes));
         Counterexample { nodes, links, steps, ..self.clone() }
     }
 }

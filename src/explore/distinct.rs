@@ -48,8 +48,14 @@ pub(crate) fn add_counterexamples(
             explored.found.push(first);
             continue;
         }
-        let (found, stop_reason) =
-            distinct_counterexamples(scenario, &name, Some(first), limits.ways, limits, observer)?;
+        let (found, stop_reason) = distinct_counterexamples(
+            scenario,
+            &name,
+            Some(first),
+            limits.distinct,
+            limits,
+            observer,
+        )?;
         explored.found.extend(found);
         if let Some(reason) = stop_reason {
             let note = format!("there may be more counterexamples to `{name}`: {reason}");

@@ -37,9 +37,9 @@ impl KnownFilter {
 pub(super) fn restrict(mut limits: Limits, scenario: &AnyScenario) -> Limits {
     for known in scenario.protocol.set_aside() {
         // The reasons of symmetric states name different nodes.
-        limits.by_name = Some(usize::MAX);
+        limits.symmetry_from = Some(usize::MAX);
         // The fast searches end a path only at a panic.
-        limits.plain |= known.invariant != NO_PANIC;
+        limits.reference |= known.invariant != NO_PANIC;
     }
     limits
 }

@@ -22,14 +22,14 @@ pub struct Limits {
     /// The maximum number of [distinct counterexamples](super::distinct_counterexamples) in a
     /// report for each violated invariant. The default, 0, gives one.
     #[doc(hidden)]
-    pub ways: usize,
+    pub distinct: usize,
     /// Whether to use the [`reference`](mod@super::reference) search, which stores whole states.
     #[doc(hidden)]
-    pub plain: bool,
+    pub reference: bool,
     /// Whether to keep the messages that [`Protocol::ignores`] declares obsolete, and search the
     /// unreduced state space.
     #[doc(hidden)]
-    pub full: bool,
+    pub keep_obsolete: bool,
     /// The number of threads; 0 means one. It affects only the running time. A small search stays
     /// on the calling thread, and a large one adds threads from a pool that all searches share.
     pub threads: usize,
@@ -58,16 +58,16 @@ pub struct Limits {
     /// The number of states at which [symmetry reduction](super::Symmetry) starts. `None` selects a
     /// default, and `usize::MAX` disables the reduction.
     #[doc(hidden)]
-    pub by_name: Option<usize>,
+    pub symmetry_from: Option<usize>,
     /// The names of nodes that must be [symmetric](super::Symmetry). A run in which two of them
     /// behave differently is a violation. If there is neither such a run nor a proof, the result is
     /// inconclusive.
     #[doc(hidden)]
-    pub alike: Vec<String>,
+    pub symmetric: Vec<String>,
     /// The permutations of nodes and clients that generate the symmetry group. If empty, they are
     /// detected.
     #[doc(hidden)]
-    pub interchangeable: Vec<[Vec<u8>; 2]>,
+    pub symmetries: Vec<[Vec<u8>; 2]>,
     /// The minimum width of a key, so that tests can exercise wide keys on small state spaces.
     #[doc(hidden)]
     pub at_least_bits: u32,

@@ -97,7 +97,7 @@ fn explore_erased(
     if let Some(only) = &limits.only {
         scenario.require_property(only)?;
     }
-    scenario.nodes_named(&limits.alike)?;
+    scenario.nodes_named(&limits.symmetric)?;
 
     let limits = &known::restrict(limits.for_protocol(&scenario.protocol), scenario);
     if !reduce && reduction::qualify(scenario, limits).is_ok() {
@@ -174,7 +174,7 @@ fn packed_search(
     let search = if reduce { reduction::explore } else { packed::explore };
     let mut explored = search(scenario, limits, observer)?;
 
-    if !limits.alike.is_empty()
+    if !limits.symmetric.is_empty()
         && explored.verdict.holds()
         && !matches!(explored.searched.symmetry, Symmetry::Found { .. })
     {

@@ -71,7 +71,7 @@ impl ExploreOptions {
     /// Puts up to `max` [distinct counterexamples](super::distinct_counterexamples) of each
     /// invariant in the [report of a model](crate::catalog::AnyModel::explore_using).
     pub fn distinct(mut self, max: usize) -> Self {
-        self.limits.ways = max;
+        self.limits.distinct = max;
         self
     }
 
@@ -119,13 +119,13 @@ impl ExploreOptions {
 
     /// Keeps the messages that [`Protocol::ignores`] declares obsolete.
     pub fn keep_obsolete(mut self) -> Self {
-        self.limits.full = true;
+        self.limits.keep_obsolete = true;
         self
     }
 
     /// Turns symmetry reduction off.
     pub fn no_symmetry(mut self) -> Self {
-        self.limits.by_name = Some(usize::MAX);
+        self.limits.symmetry_from = Some(usize::MAX);
         self
     }
 
@@ -133,7 +133,7 @@ impl ExploreOptions {
     /// them behave differently is a violation. If there is neither such a run nor a proof, the
     /// result is inconclusive.
     pub fn symmetric(mut self, nodes: &[&str]) -> Self {
-        self.limits.alike = nodes.iter().map(ToString::to_string).collect();
+        self.limits.symmetric = nodes.iter().map(ToString::to_string).collect();
         self
     }
 
@@ -151,7 +151,7 @@ impl ExploreOptions {
 
     /// Uses the slow [`reference`](mod@super::reference) search.
     pub fn reference(mut self) -> Self {
-        self.limits.plain = true;
+        self.limits.reference = true;
         self
     }
 

@@ -30,7 +30,7 @@ pub(super) fn reach(
     derived.retain_invariants(|_| false);
     derived.invariants.push(unreached_invariant(&scenario.protocol, goal));
     // The progress goal may be the same goal.
-    derived.storm.progress = None;
+    derived.simulation.progress = None;
     if let Some((_, prefix)) = &derived.prefix
         && let Replay::Breaks { steps, violation } = replay(&derived, prefix, Some(goal.name))
         && violation.reason == goal.sentence

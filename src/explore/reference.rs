@@ -99,7 +99,7 @@ impl<'a> Search<'a> for ReferenceSearch<'a> {
                 search.starts.push(steps);
                 search.insert(state, Parent::NONE, 0);
             } else {
-                search.findings.cut.insert(Bound::Boundary);
+                search.findings.cut.insert(Bound::Constraint);
             }
         }
         Ok(search)
@@ -193,7 +193,7 @@ impl<'a> Search<'a> for ReferenceSearch<'a> {
     fn unaccepted(&self) -> Unaccepted {
         let mut unaccepted = Unaccepted::all(self.scenario);
         for (client, &count) in
-            self.states.iter().flat_map(|state| state.ledger.lanes.iter().enumerate())
+            self.states.iter().flat_map(|state| state.budget_usage.scripts.iter().enumerate())
         {
             unaccepted.accept(self.scenario, client, count.into());
         }
@@ -263,7 +263,7 @@ impl ReferenceSearch<'_> {
                 return;
             }
         } else {
-            self.findings.cut.insert(Bound::Boundary);
+            self.findings.cut.insert(Bound::Constraint);
         }
 
         self.findings.became_quiescent |= next.panicked.is_none()

@@ -94,7 +94,8 @@ pub struct SearchStats {
     /// The final size of the states, their index and the tables, in bytes.
     pub bytes: usize,
     /// How obsolete messages were handled.
-    pub dead_mail: ObsoleteMessages,
+    #[serde(rename = "dead_mail")]
+    pub obsolete_messages: ObsoleteMessages,
     /// Whether symmetry reduction was applied.
     pub symmetry: Symmetry,
     /// Whether the states spilled to disk.
@@ -251,7 +252,7 @@ impl<P: Protocol> Exploration<P> {
 
     /// Returns whether the depth limit or the state constraint excluded a step or an initial state.
     pub(crate) fn cuts_behaviours(&self) -> bool {
-        self.cut.contains(&Bound::Depth) || self.cut.contains(&Bound::Boundary)
+        self.cut.contains(&Bound::Depth) || self.cut.contains(&Bound::Constraint)
     }
 
     /// Returns the greatest depth at which a state was found.

@@ -20,7 +20,7 @@ impl Threads {
     pub(crate) fn new(limits: &Limits, states: usize) -> Threads {
         let all = Threads { count: limits.threads.max(1), forced: limits.force_parallel };
         // Symmetry is sought only once a search has turned out to be large.
-        let is_large = !limits.interchangeable.is_empty() && limits.alike.is_empty();
+        let is_large = !limits.symmetries.is_empty() && limits.symmetric.is_empty();
         let min_items = if is_large { 0 } else { Threads::MIN_STATES };
         Threads { count: all.for_items(states, min_items), ..all }
     }

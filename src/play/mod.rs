@@ -297,7 +297,7 @@ impl Play {
                 .iter()
                 .map(|invariant| named(invariant.name, invariant.sentence))
                 .collect(),
-            once_calm: liveness.map(|invariant| invariant.name.to_string()).collect(),
+            after_faults_stop: liveness.map(|invariant| invariant.name.to_string()).collect(),
             goals: goals.iter().map(|goal| named(goal.name, goal.sentence)).collect(),
             recorded: self.recorded_codes().to_vec(),
             way: codes,

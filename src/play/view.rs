@@ -25,7 +25,8 @@ pub struct View {
     /// The name and description of each invariant.
     pub invariants: Vec<(String, String)>,
     /// The invariants about recovery and liveness, which no single step violates.
-    pub once_calm: Vec<String>,
+    #[serde(rename = "once_calm")]
+    pub after_faults_stop: Vec<String>,
     /// The name and description of each goal.
     pub goals: Vec<(String, String)>,
     /// The codes of the recorded run, if there is one.

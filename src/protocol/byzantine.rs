@@ -27,7 +27,8 @@ pub struct WithByzantine<P: Protocol> {
     /// The protocol of the honest nodes.
     pub honest: P,
     /// The Byzantine nodes, each with the messages that it may send.
-    pub liars: BTreeMap<NodeId, Vec<P::Message>>,
+    #[serde(rename = "liars")]
+    pub byzantine: BTreeMap<NodeId, Vec<P::Message>>,
 }
 
 /// The state of an honest or Byzantine node. An honest node has the `Debug` output of `S`.
@@ -118,11 +119,11 @@ pub trait ByzantineNodes<P: Protocol> {
 
 impl<P: Protocol> ByzantineNodes<WithByzantine<P>> for WithByzantine<P> {
     fn include(&self, node: NodeId) -> bool {
-        self.liars.contains_key(&node)
+        self.byzantine.contains_key(&node)
     }
 
     fn messages_of(&self, node: NodeId) -> Vec<P::Message> {
-        self.liars.get(&node).cloned().unwrap_or_default()
+        self.byzantine.get(&node).cloned().unwrap_or_default()
     }
 
     fn forgery_in(
@@ -161,7 +162,7 @@ impl<P: Protocol> WithByzantine<P> {
 
     /// Enables every Byzantine message at a starting node. Shrinking may have removed some senders.
     fn enable_forgeries(&self, out: &mut Outbox<Self>) {
-        for (&from, messages) in self.liars.range(..NodeId::at(out.cluster())) {
+        for (&from, messages) in self.byzantine.range(..NodeId::at(out.cluster())) {
             for message in messages {
                 out.set_timer(TimerOrForgery::Lie { from, message: message.clone() }, Delay::ANY);
             }
@@ -324,7 +325,7 @@ impl<P: Protocol> Protocol for WithByzantine<P> {
     }
 
     fn byzantine_nodes(&self) -> Option<&dyn ByzantineNodes<Self>> {
-        (!self.liars.is_empty()).then_some(self)
+        (!self.byzantine.is_empty()).then_some(self)
     }
 
     fn connections(&self) -> Option<&dyn Connections<Self>> {
@@ -350,7 +351,7 @@ impl<P: Protocol> Wrapper for WithByzantine<P> {
     }
 
     fn rewrap(&self, honest: P) -> Self {
-        WithByzantine { honest, liars: self.liars.clone() }
+        WithByzantine { honest, byzantine: self.byzantine.clone() }
     }
 
     fn crash(&self, node: &mut ByzantineState<P::State>, out: &mut Outbox<Self>) {

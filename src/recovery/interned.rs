@@ -690,7 +690,8 @@ impl<'a> InternedParts<'a> {
 
     /// Returns the timers of a zone that may outlast their delay, because they are held back.
     fn overdue(&self, key: &[u32]) -> Vec<(usize, Delay)> {
-        if self.timings.model() != TimerModel::Exact || self.scenario.patience.is_empty() {
+        if self.timings.model() != TimerModel::Exact || self.scenario.timing_assumptions.is_empty()
+        {
             return Vec::new();
         }
         self.timers(key, true).into_iter().map(|(timer, _)| timer).collect()
@@ -699,11 +700,13 @@ impl<'a> InternedParts<'a> {
     /// Whether a timing assumption makes a timer wait for a message that is deferred.
     fn is_held_back(&self, key: &[u32], index: usize, timer: &Value) -> bool {
         let scenario = self.scenario;
-        if scenario.patience.is_empty() || self.in_flight(key).is_empty() && !scenario.has_tcp() {
+        if scenario.timing_assumptions.is_empty()
+            || self.in_flight(key).is_empty() && !scenario.has_tcp()
+        {
             return false;
         }
-        let mut rules =
-            (0..scenario.patience.len()).filter(|&rule| scenario.rules().is_held_back(rule, timer));
+        let mut rules = (0..scenario.timing_assumptions.len())
+            .filter(|&rule| scenario.rules().is_held_back(rule, timer));
         rules.any(|rule| {
             self.in_flight(key).iter().any(|&message_id| {
                 match &self.messages[message_id as usize] {

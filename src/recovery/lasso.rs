@@ -65,7 +65,7 @@ impl FailingRun {
     /// The search discards messages to nodes that stay down, but in a replay from `world` they
     /// would hold back the timers that wait for them. If they do, adds the steps that drop them.
     pub(super) fn unblocked(self, scenario: &AnyScenario, world: &AnyWorld) -> FailingRun {
-        if scenario.patience.is_empty() || scenario.faults.restarts > 0 {
+        if scenario.timing_assumptions.is_empty() || scenario.faults.restarts > 0 {
             return self;
         }
         let mut out = scenario.outbox();

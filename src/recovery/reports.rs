@@ -14,7 +14,7 @@ impl InternedParts<'_> {
     /// Adds the reports on the nodes that are down to `messages`.
     pub(super) fn add_reports(&mut self, key: &[u32], messages: &mut Vec<u32>) {
         let scenario = self.scenario;
-        if !matches!(scenario.offered, Some(InputGuard::About(..))) {
+        if !matches!(scenario.input_guard, Some(InputGuard::About(..))) {
             return;
         }
         for &node in &key[..scenario.nodes] {
@@ -30,7 +30,7 @@ impl InternedParts<'_> {
             let scenario = self.scenario;
             let (subject, state) = self.node_of(node).clone();
             let mut reports = Vec::new();
-            for (script, client) in scenario.lanes.iter().zip(0..) {
+            for (script, client) in scenario.scripts.iter().zip(0..) {
                 for (to, input) in script
                     .inputs
                     .iter()

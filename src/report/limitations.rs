@@ -150,7 +150,7 @@ pub(crate) fn guard_note(scenario: &AnyScenario, verdict: &Verdict) -> Option<St
     let Verdict::Violated { invariant, .. } = verdict else { return None };
     let kind = scenario.find_invariant(invariant)?.kind();
     let applies = matches!(kind, InvariantKind::Recovers | InvariantKind::Converges)
-        && matches!(scenario.offered, Some(InputGuard::Nodes(_) | InputGuard::World(_)))
+        && matches!(scenario.input_guard, Some(InputGuard::Nodes(_) | InputGuard::World(_)))
         && scenario.faults.crashes > 0;
     let note = "clients send nothing after faults stop; if the input guard models a failure \
                 detector, use Scenario::input_guard_about, whose reports continue";
@@ -204,7 +204,7 @@ pub(crate) fn blocked_timers(scenario: &AnyScenario) -> Option<String> {
     let stays_in_flight =
         matches!(scenario.faults, Faults { crashes: 1.., restarts: 0, drops: 0, .. })
             && !scenario.ignores_dead_receivers();
-    (stays_in_flight && !scenario.patience.is_empty()).then(|| note.to_string())
+    (stays_in_flight && !scenario.timing_assumptions.is_empty()).then(|| note.to_string())
 }
 
 /// Returns the notes on a pass that apply to both engines.
@@ -223,7 +223,7 @@ pub(crate) fn scenario_notes(scenario: &AnyScenario) -> Vec<String> {
         );
     }
 
-    if (recovers || scenario.storm.progress.is_some())
+    if (recovers || scenario.simulation.progress.is_some())
         && scenario.node_ids().any(|node| scenario.is_byzantine_node(node))
     {
         notes.push("liveness is checked only after Byzantine nodes fall silent".to_string());

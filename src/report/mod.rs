@@ -52,7 +52,7 @@ pub(crate) fn simulated_verdict(scenario: &AnyScenario, simulated: &Simulation) 
 }
 
 fn verdict_of(scenario: &AnyScenario, evidence: &Evidence, by: CheckedBy) -> Verdict {
-    let checks_progress = by == CheckedBy::Simulation && scenario.storm.progress.is_some();
+    let checks_progress = by == CheckedBy::Simulation && scenario.simulation.progress.is_some();
     let mut evidence = evidence.clone();
     let has_checks = checks_progress || scenario.invariants.len() + scenario.goals.len() > 0;
     if !has_checks && evidence.unreached.is_empty() {
@@ -114,8 +114,8 @@ impl SystemReport {
                 .iter()
                 .map(|goal| (goal.name.to_string(), goal.sentence.to_string()))
                 .collect(),
-            progress: scenario.storm.progress.as_ref().map(|goal| {
-                let timeout = scenario.storm.progress_timeout().to_string();
+            progress: scenario.simulation.progress.as_ref().map(|goal| {
+                let timeout = scenario.simulation.progress_timeout().to_string();
                 (goal.name.to_string(), goal.sentence.to_string(), timeout)
             }),
         }
@@ -390,7 +390,7 @@ impl SimulateReport {
             ),
             unserved: simulated.one_unserved.map(|before| campaign.first + before),
             digest: format!("{:016x}", simulated.digest),
-            measured: Measured::of(&scenario.storm, &simulated.measures),
+            measured: Measured::of(&scenario.simulation, &simulated.measures),
             failure: failures.next(),
             other_failures: failures.collect(),
         }
@@ -484,7 +484,8 @@ pub struct CounterexampleReport {
     /// The text of its file. If it cannot be saved, this is empty and `hint` says why.
     pub file: String,
     /// The rendered trace.
-    pub story: RenderedTrace,
+    #[serde(rename = "story")]
+    pub trace: RenderedTrace,
 }
 
 impl CounterexampleReport {
@@ -530,7 +531,7 @@ impl CounterexampleReport {
             later: file.run.as_ref().map(|run| run.later),
             hint,
             file: text,
-            story: trace,
+            trace,
         }
     }
 }

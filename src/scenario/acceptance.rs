@@ -24,7 +24,7 @@ impl ScriptedInput {
 impl<P: Protocol> Scenario<P> {
     pub(crate) fn scripted_inputs(&self) -> Vec<ScriptedInput> {
         let mut inputs = Vec::new();
-        for (script, client) in self.lanes.iter().zip(0..=u8::MAX) {
+        for (script, client) in self.scripts.iter().zip(0..=u8::MAX) {
             let positions = (0..=u16::MAX).take(script.inputs.len());
             inputs.extend(
                 positions.map(|position| ScriptedInput { client: ClientId(client), position }),

@@ -197,7 +197,7 @@ impl<P: Protocol> Scenario<P> {
 
     /// Returns the policy of the audit, if runs have one.
     pub(crate) fn failure_policy(&self) -> Option<&FailurePolicy> {
-        self.storm.progress.as_ref()?.policy.as_ref()
+        self.simulation.progress.as_ref()?.policy.as_ref()
     }
 
     pub(crate) fn known_violations(&self) -> &[KnownViolation] {

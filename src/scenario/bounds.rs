@@ -204,7 +204,7 @@ impl<P: Protocol> Scenario<P> {
         if is_system {
             all.push(Assumption::TransitionSystem);
         } else {
-            let inputs = self.lanes.iter().map(|script| script.inputs.len()).sum();
+            let inputs = self.scripts.iter().map(|script| script.inputs.len()).sum();
             all.push(if self.has_tcp() {
                 Assumption::Tcp { nodes: self.nodes }
             } else if self.has_connections() {
@@ -218,7 +218,7 @@ impl<P: Protocol> Scenario<P> {
                     let describe = |(_, input): &_| folded(&simplified_debug(input), INPUT_WIDTH);
                     Assumption::SampledInputs { inputs: inputs.map(describe).collect() }
                 }
-                None => Assumption::Inputs { clients: self.lanes.len(), inputs },
+                None => Assumption::Inputs { clients: self.scripts.len(), inputs },
             });
         }
         all.extend(self.describe_byzantine().into_iter().map(Assumption::Byzantine));
@@ -228,7 +228,9 @@ impl<P: Protocol> Scenario<P> {
         all.extend(lines(self.protocol.assumes()).into_iter().map(Assumption::Declared));
         all.extend((0..self.timers.len()).map(|rule| self.assumption(Bound::Timer(rule))));
         all.extend(
-            self.patience.iter().map(|rule| Assumption::Declared(rule.sentence.to_string())),
+            self.timing_assumptions
+                .iter()
+                .map(|rule| Assumption::Declared(rule.sentence.to_string())),
         );
         // "No faults" would contradict a budget of resets.
         let has_budget = !is_system && (self.faults != Faults::NONE || !self.allows_resets());
@@ -241,7 +243,7 @@ impl<P: Protocol> Scenario<P> {
             all.push(Assumption::Clocks { nodes: names(of), ticks: *until, skew: *apart });
         }
         all.extend(self.depth.map(|_| self.assumption(Bound::Depth)));
-        all.extend(self.boundary.as_ref().map(|_| self.assumption(Bound::Boundary)));
+        all.extend(self.constraint.as_ref().map(|_| self.assumption(Bound::Constraint)));
         if let Some((name, steps)) = &self.prefix {
             all.push(Assumption::Prefix { description: name.to_string(), steps: steps.len() });
         }
@@ -269,8 +271,8 @@ impl<P: Protocol> Scenario<P> {
             | Assumption::Constraint(_) => true,
             _ => false,
         });
-        let clients = Assumption::Clients(self.storm.clients.into());
-        all.extend(self.storm.generates_requests().then_some(clients));
+        let clients = Assumption::Clients(self.simulation.clients.into());
+        all.extend(self.simulation.generates_requests().then_some(clients));
         all.extend(self.random_inputs().map(|it| Assumption::RandomInputs { clients: it.clients }));
         all.extend(self.protocol.runtime().max_latency().map(Assumption::MaxLatency));
         all
@@ -298,8 +300,8 @@ impl<P: Protocol> Scenario<P> {
             Bound::Drops => at_most("drops", self.faults.drops.into()),
             Bound::Duplicates => at_most("duplicates", self.faults.duplicates.into()),
             Bound::Clocks => at_most("clocks", self.clocks.until),
-            Bound::Boundary => Assumption::Constraint(
-                self.boundary.as_ref().map_or("", |rule| rule.sentence).into(),
+            Bound::Constraint => Assumption::Constraint(
+                self.constraint.as_ref().map_or("", |rule| rule.sentence).into(),
             ),
             Bound::Depth => at_most("depth", self.depth.unwrap_or(u32::MAX).into()),
         }

@@ -100,7 +100,7 @@ pub struct BudgetUsage {
     /// The number of faults so far.
     pub faults: Faults,
     /// The number of inputs that each client has sent.
-    pub lanes: Vec<u16>,
+    pub scripts: Vec<u16>,
     /// The number of timeouts under each timer rule.
     pub timers: Vec<u16>,
 }
@@ -123,7 +123,7 @@ pub enum Bound {
     /// The last tick of the clocks.
     Clocks,
     /// The state constraint.
-    Boundary,
+    Constraint,
     /// The maximum depth.
     Depth,
 }
@@ -144,7 +144,7 @@ impl BudgetUsage {
     pub(crate) fn new<P: Protocol>(scenario: &Scenario<P>) -> BudgetUsage {
         BudgetUsage {
             faults: Faults::NONE,
-            lanes: vec![0; scenario.lanes.len()],
+            scripts: vec![0; scenario.scripts.len()],
             timers: vec![0; scenario.timers.len()],
         }
     }
@@ -208,7 +208,7 @@ impl BudgetUsage {
             Act::Restart => spend(&mut spent.restarts, allowed.restarts, Bound::Restarts)?,
             Act::Wiped => spend(&mut spent.wipes, allowed.wipes, Bound::Wipes)?,
             Act::Input { client, .. } => {
-                if let Some(sent) = usage.lanes.get_mut(usize::from(client.0)) {
+                if let Some(sent) = usage.scripts.get_mut(usize::from(client.0)) {
                     // A long run may send more inputs than any script has.
                     *sent = sent.saturating_add(1);
                 }

@@ -71,7 +71,7 @@ impl<P: Protocol> Scenario<P> {
     /// from [`Outbox::nodes`](crate::Outbox::nodes), and do not store it. The shrinker skips a size
     /// that stalls without faults if the original does not, but cannot detect other mismatches.
     pub fn shrinks_to(mut self, min: usize) -> Self {
-        self.least_nodes = min.clamp(1, self.nodes);
+        self.min_nodes = min.clamp(1, self.nodes);
         self
     }
 
@@ -107,7 +107,7 @@ impl<P: Protocol> Scenario<P> {
     /// By default exploration stores [`Delay::ANY`](crate::settings::Delay::ANY), so states that
     /// differ only in their delays are merged.
     pub fn keep_timer_delays(mut self) -> Self {
-        self.lengths_told = true;
+        self.keeps_timer_delays = true;
         self
     }
 }
@@ -126,13 +126,13 @@ impl<P: Protocol> Scenario<P> {
         for input in inputs {
             script.inputs.push(input);
         }
-        self.lanes.push(script);
+        self.scripts.push(script);
         self
     }
 
     /// Removes the clients that [`client`](Scenario::client) has added.
     pub fn without_clients(mut self) -> Self {
-        self.lanes.clear();
+        self.scripts.clear();
         self
     }
 
@@ -180,19 +180,19 @@ impl<P: Protocol> Scenario<P> {
 
     /// Removes the input guard, if there is one.
     pub fn without_input_guard(mut self) -> Self {
-        self.offered = None;
+        self.input_guard = None;
         self
     }
 
     #[track_caller]
     fn with_guard(mut self, guard: InputGuard<P>) -> Self {
         assert!(
-            self.offered.is_none(),
+            self.input_guard.is_none(),
             "the scenario `{}` already has an input guard: join the conditions in one guard, or \
              call `without_input_guard` to replace it",
             self.name
         );
-        self.offered = Some(guard);
+        self.input_guard = Some(guard);
         self
     }
 }
@@ -239,13 +239,17 @@ impl<P: Protocol> Scenario<P> {
         of: fn(&P::Timer) -> bool,
         awaits: fn(NodeId, &InFlightRef<'_, P>) -> bool,
     ) -> Self {
-        self.patience.push(TimingAssumption { sentence: intern(description), of, awaits });
+        self.timing_assumptions.push(TimingAssumption {
+            sentence: intern(description),
+            of,
+            awaits,
+        });
         self
     }
 
     /// Removes the assumptions that [`timers_wait_for`](Scenario::timers_wait_for) has added.
     pub fn without_timing_assumptions(mut self) -> Self {
-        self.patience.clear();
+        self.timing_assumptions.clear();
         self
     }
 
@@ -253,7 +257,7 @@ impl<P: Protocol> Scenario<P> {
     ///
     /// For an example, see [chapter 5 of the guide](crate::guide::chapter_5).
     pub fn simulation(mut self, simulation: SimulationConfig<P>) -> Self {
-        self.storm = simulation;
+        self.simulation = simulation;
         self
     }
 }
@@ -323,20 +327,20 @@ impl<P: Protocol> Scenario<P> {
 
     /// Removes the state constraint, if there is one, for example to simulate beyond it.
     pub fn without_constraint(mut self) -> Self {
-        self.boundary = None;
+        self.constraint = None;
         self
     }
 
     #[track_caller]
     fn with_constraint(mut self, constraint: StateConstraint<P>) -> Self {
-        if let Some(StateConstraint { sentence: first, .. }) = self.boundary {
+        if let Some(StateConstraint { sentence: first, .. }) = self.constraint {
             panic!(
                 "the scenario `{}` already has the state constraint \"{first}\": join it with \
                  \"{}\" in one constraint, or call `without_constraint` to replace it",
                 self.name, constraint.sentence
             );
         }
-        self.boundary = Some(constraint);
+        self.constraint = Some(constraint);
         self
     }
 

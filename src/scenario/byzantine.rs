@@ -48,7 +48,7 @@ impl<P: Protocol> Scenario<P> {
         }
         self.wrapped(
             ("with_byzantine", "Byzantine nodes"),
-            |honest| WithByzantine { honest, liars: by_node },
+            |honest| WithByzantine { honest, byzantine: by_node },
             |world| World { nodes: nodes_in(&world.nodes), mail: world.mail.clone() },
         )
     }

@@ -23,7 +23,7 @@ pub(crate) enum ClientRule {
 
 impl<P: Protocol> Scenario<P> {
     pub(crate) fn client_rule(&self) -> ClientRule {
-        match (self.protocol.awaited_answers(), self.storm.answered) {
+        match (self.protocol.awaited_answers(), self.simulation.answered) {
             (Some(_), _) => ClientRule::Waits,
             (None, Some(_)) => ClientRule::Retries,
             (None, None) => ClientRule::Continues,
@@ -43,24 +43,24 @@ impl<P: Protocol> Scenario<P> {
     /// Whether simulated clients ask at once when faults stop. An audit has clients of its own.
     #[inline]
     pub(crate) fn has_eager_clients(&self) -> bool {
-        self.storm.progress.as_ref().is_some_and(|goal| goal.audit.is_none())
+        self.simulation.progress.as_ref().is_some_and(|goal| goal.audit.is_none())
     }
 
     /// Whether they do, and have any requests.
     pub(crate) fn has_eager_requests(&self) -> bool {
-        self.has_eager_clients() && (!self.lanes.is_empty() || self.generates_requests())
+        self.has_eager_clients() && (!self.scripts.is_empty() || self.generates_requests())
     }
 
     /// Whether the progress goal is an event, which may need a request.
     #[inline]
     pub(crate) fn has_progress_event(&self) -> bool {
         let is_event = |goal: &Goal<P>| matches!(goal.condition, GoalCondition::Observed(_));
-        self.has_eager_clients() && self.storm.progress.as_ref().is_some_and(is_event)
+        self.has_eager_clients() && self.simulation.progress.as_ref().is_some_and(is_event)
     }
 
     /// Returns the position in a client's script of its request `number`.
     pub(crate) fn script_position(&self, client: ClientId, number: u32, repeats: bool) -> u32 {
-        match self.lanes.get(usize::from(client.0)) {
+        match self.scripts.get(usize::from(client.0)) {
             Some(script) if repeats => number % script.inputs.len().max(1) as u32,
             Some(_) | None => number,
         }
@@ -73,7 +73,7 @@ impl<P: Protocol> Scenario<P> {
         number: u32,
         repeats: bool,
     ) -> Vec<(To, P::Input)> {
-        if self.storm.generates_requests() {
+        if self.simulation.generates_requests() {
             return self.requests(client, number);
         }
         if let Some(inputs) = self.random_inputs() {
@@ -81,7 +81,7 @@ impl<P: Protocol> Scenario<P> {
             return distinct((0..EXAMPLES).map(sample));
         }
         let position = self.script_position(client, number, repeats) as usize;
-        let script = self.lanes.get(usize::from(client.0));
+        let script = self.scripts.get(usize::from(client.0));
         Vec::from_iter(script.and_then(|script| script.inputs.get(position)).cloned())
     }
 }

@@ -23,14 +23,14 @@ impl<P: Protocol> Scenario<P> {
             parameters: BTreeMap::new(),
             protocol,
             nodes,
-            least_nodes: nodes,
+            min_nodes: nodes,
             names: Vec::new(),
             links: Links::Unordered,
-            lengths_told: false,
+            keeps_timer_delays: false,
             timers: Vec::new(),
-            patience: Vec::new(),
-            lanes: Vec::new(),
-            offered: None,
+            timing_assumptions: Vec::new(),
+            scripts: Vec::new(),
+            input_guard: None,
             faults: Faults::NONE,
             may_crash: None,
             lost_only_when_down: false,
@@ -38,10 +38,10 @@ impl<P: Protocol> Scenario<P> {
             invariants: Vec::new(),
             goals: Vec::new(),
             depth: None,
-            boundary: None,
+            constraint: None,
             prefix: None,
             waypoints: Vec::new(),
-            storm: SimulationConfig::default(),
+            simulation: SimulationConfig::default(),
         }
     }
 }
@@ -51,7 +51,7 @@ impl<T: Transitions> Scenario<T> {
     /// random enabled action.
     pub fn of(name: &str, system: T) -> Scenario<T> {
         let mut scenario = Scenario::new(name, system, 1).names(&[""]);
-        scenario.storm.kinds = FaultKinds::NONE;
+        scenario.simulation.kinds = FaultKinds::NONE;
         scenario
     }
 }

@@ -121,25 +121,25 @@ pub struct Scenario<P: Protocol> {
     pub nodes: usize,
     /// The smallest cluster that the shrinker may try.
     #[doc(hidden)]
-    pub least_nodes: usize,
+    pub min_nodes: usize,
     /// The names of the nodes in traces and diagrams. Unnamed nodes are `n0`, `n1`, …
     pub names: Vec<&'static str>,
     /// The delivery guarantees of the network.
     pub links: Links,
     /// Set by [`Scenario::keep_timer_delays`].
     #[doc(hidden)]
-    pub lengths_told: bool,
+    pub keeps_timer_delays: bool,
     /// Bounds on timeouts in exploration. A timer without a rule fires any number of times.
     pub timers: Vec<TimerRule<P>>,
     /// Timing assumptions; see [`Scenario::timers_wait_for`].
     #[doc(hidden)]
-    pub patience: Vec<TimingAssumption<P>>,
+    pub timing_assumptions: Vec<TimingAssumption<P>>,
     /// The client scripts. Each client sends its inputs in order, concurrently with the others.
     #[doc(hidden)]
-    pub lanes: Vec<ClientScript<P>>,
+    pub scripts: Vec<ClientScript<P>>,
     /// The input guard, if any; see [`Scenario::input_guard`].
     #[doc(hidden)]
-    pub offered: Option<InputGuard<P>>,
+    pub input_guard: Option<InputGuard<P>>,
     /// The fault budget of exploration. It also sets the default kinds of fault in simulation.
     pub faults: Faults,
     /// The nodes that may crash; all of them if `None`.
@@ -156,14 +156,14 @@ pub struct Scenario<P: Protocol> {
     pub depth: Option<u32>,
     /// The state constraint, if any; see [`Scenario::constraint`].
     #[doc(hidden)]
-    pub boundary: Option<StateConstraint<P>>,
+    pub constraint: Option<StateConstraint<P>>,
     /// A description and a list of steps. Exploration starts after these steps.
     pub prefix: Option<(&'static str, Vec<Step<P>>)>,
     /// Intermediate targets of exploration; see [`Scenario::waypoint`].
     pub waypoints: Vec<Waypoint<P>>,
     /// The fault and workload settings of simulation.
     #[doc(hidden)]
-    pub storm: SimulationConfig<P>,
+    pub simulation: SimulationConfig<P>,
 }
 
 /// # Inspecting a scenario
@@ -220,7 +220,7 @@ impl<P: Protocol> Scenario<P> {
     /// Returns the settings of simulation. To change one, pass a modified clone to
     /// [`simulation`](Scenario::simulation).
     pub fn simulation_config(&self) -> &SimulationConfig<P> {
-        &self.storm
+        &self.simulation
     }
 
     /// Returns the invariant called `name`.
@@ -233,7 +233,7 @@ impl<P: Protocol> Scenario<P> {
     #[doc(alias = "properties")]
     pub fn property_names(&self) -> Vec<&'static str> {
         let own = self.invariants.iter().map(|invariant| invariant.name);
-        let progress = self.storm.progress.iter().map(|goal| goal.name);
+        let progress = self.simulation.progress.iter().map(|goal| goal.name);
         own.chain(progress).chain([NO_PANIC, DETERMINISTIC]).collect()
     }
 
@@ -270,7 +270,7 @@ impl<P: Protocol> Scenario<P> {
 
     /// Returns the progress goal if it is called `name`.
     pub(crate) fn progress_named(&self, name: &str) -> Option<&Goal<P>> {
-        self.storm.progress.as_ref().filter(|goal| goal.name == name)
+        self.simulation.progress.as_ref().filter(|goal| goal.name == name)
     }
 
     /// Whether the scenario has an invariant of this kind.
@@ -297,7 +297,7 @@ impl<P: Protocol> Scenario<P> {
     pub(crate) fn reads_messages(&self) -> bool {
         self.invariants.iter().any(Invariant::reads_messages)
             || self.guard_reads_messages()
-            || !self.patience.is_empty()
+            || !self.timing_assumptions.is_empty()
             || self.has_global_constraint()
             || (self.links == Links::Set
                 && !self.allows_implicit_loss()
@@ -311,7 +311,7 @@ impl<P: Protocol> Scenario<P> {
 
     /// Whether the input guard reads the messages in flight.
     pub(crate) fn guard_reads_messages(&self) -> bool {
-        matches!(self.offered, Some(InputGuard::World(_)))
+        matches!(self.input_guard, Some(InputGuard::World(_)))
     }
 
     /// Returns the name of the first invariant that is checked only in quiescent states.
@@ -327,7 +327,7 @@ impl<P: Protocol> Scenario<P> {
     /// Whether the scenario allows a message to stay undelivered forever while others are
     /// delivered, which is equivalent to losing it.
     pub(crate) fn allows_implicit_loss(&self) -> bool {
-        self.links != Links::Fifo && self.patience.is_empty() && !self.lost_only_when_down
+        self.links != Links::Fifo && self.timing_assumptions.is_empty() && !self.lost_only_when_down
     }
 
     /// Whether `converges` must not lose a message to a node that is down, because it waits for
@@ -352,7 +352,7 @@ impl<P: Protocol> Scenario<P> {
         if let Some(may_crash) = &mut smaller.may_crash {
             may_crash.retain(exists);
         }
-        for script in &mut smaller.lanes {
+        for script in &mut smaller.scripts {
             script.inputs.retain(|(to, _)| match to {
                 To::Node(node) => exists(node),
                 To::Any => true,
@@ -366,18 +366,18 @@ impl<P: Protocol> Scenario<P> {
 
     /// Removes invariants, without changing the timer delays that other predicates see.
     pub(crate) fn retain_invariants(&mut self, keep: impl FnMut(&Invariant<P>) -> bool) {
-        self.lengths_told = self.outbox().keeps_delays;
+        self.keeps_timer_delays = self.outbox().keeps_delays;
         self.invariants.retain(keep);
     }
 
     /// Whether all requests are generated, so that a search sends none.
     pub(crate) fn lacks_scripts(&self) -> bool {
-        self.storm.generates_requests() && self.lanes.is_empty()
+        self.simulation.generates_requests() && self.scripts.is_empty()
     }
 
     /// Whether the state constraint reads the global state.
     pub(crate) fn has_global_constraint(&self) -> bool {
-        let constraint = self.boundary.as_ref();
+        let constraint = self.constraint.as_ref();
         constraint
             .is_some_and(|constraint| matches!(constraint.within, ConstraintPredicate::World(_)))
     }
@@ -389,7 +389,7 @@ impl<P: Protocol> Scenario<P> {
             matches!(invariant.kind(), InvariantKind::Converges | InvariantKind::Recovers)
         };
         let mut out = Outbox::new(self.nodes);
-        out.keeps_delays = self.lengths_told || self.invariants.iter().any(is_timed);
+        out.keeps_delays = self.keeps_timer_delays || self.invariants.iter().any(is_timed);
         out.constraint = self.constraint_predicate();
         out
     }
@@ -413,8 +413,9 @@ impl<P: Protocol> Scenario<P> {
         self.faults.restarts = self.faults.restarts.max(needed);
         self.faults.wipes = count(Act::Wiped);
         if self.has_explicit_kinds() {
-            self.storm.kinds = FaultKinds { crashes: true, wipes: false, ..self.storm.kinds };
-            self.storm.named = true;
+            self.simulation.kinds =
+                FaultKinds { crashes: true, wipes: false, ..self.simulation.kinds };
+            self.simulation.named = true;
         }
     }
 
@@ -425,7 +426,7 @@ impl<P: Protocol> Scenario<P> {
 
     /// Returns the next input of `client` after it has sent `sent` inputs.
     pub(crate) fn next_input(&self, client: ClientId, sent: u16) -> Option<&(To, P::Input)> {
-        self.lanes.get(usize::from(client.0))?.inputs.get(usize::from(sent))
+        self.scripts.get(usize::from(client.0))?.inputs.get(usize::from(sent))
     }
 
     /// Checks that the settings are consistent.

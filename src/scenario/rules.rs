@@ -154,27 +154,27 @@ impl<P: Protocol> Rules<P> for Scenario<P> {
 
     fn is_held_back(&self, assumption: usize, timer: &P::Timer) -> bool {
         let is_timeout = !self.is_fault_timer(timer) && !self.protocol.is_work(timer);
-        is_timeout && (self.patience[assumption].of)(timer)
+        is_timeout && (self.timing_assumptions[assumption].of)(timer)
     }
 
     fn awaits(&self, assumption: usize, me: NodeId, flight: &InFlightRef<'_, P>) -> bool {
-        (self.patience[assumption].awaits)(me, flight)
+        (self.timing_assumptions[assumption].awaits)(me, flight)
     }
 
     fn input_subject(&self, input: &P::Input) -> Option<NodeId> {
-        let Some(InputGuard::About(subject, _)) = self.offered else { return None };
+        let Some(InputGuard::About(subject, _)) = self.input_guard else { return None };
         Some(subject(input))
     }
 
     fn guard_allows_about(&self, input: &P::Input, node: &Node<P>) -> bool {
-        let Some(InputGuard::About(_, guard)) = self.offered else {
+        let Some(InputGuard::About(_, guard)) = self.input_guard else {
             unreachable!("the input guard is not about one node")
         };
         guard(input, node)
     }
 
     fn guard_allows(&self, world: &World<P>, me: NodeId, input: &P::Input) -> bool {
-        match self.offered {
+        match self.input_guard {
             None => true,
             Some(InputGuard::About(subject, guard)) => {
                 world.nodes.get(subject(input).index()).is_some_and(|node| guard(input, node))
@@ -207,17 +207,17 @@ impl<P: Protocol> Scenario<P> {
 
     /// Like [`Rules::input_subject`], unless an engine has removed the guard.
     pub(crate) fn input_subject(&self, input: &P::Input) -> Option<NodeId> {
-        self.offered.as_ref().and_then(|_| self.rules().input_subject(input))
+        self.input_guard.as_ref().and_then(|_| self.rules().input_subject(input))
     }
 
     /// Like [`Rules::guard_allows`], unless an engine has removed the guard.
     pub(crate) fn guard_allows(&self, world: &World<P>, me: NodeId, input: &P::Input) -> bool {
-        self.offered.is_none() || self.rules().guard_allows(world, me, input)
+        self.input_guard.is_none() || self.rules().guard_allows(world, me, input)
     }
 
     /// Returns the predicate of the state constraint, if there is one.
     pub(crate) fn constraint_predicate(&self) -> Option<ConstraintPredicate<P>> {
-        self.boundary.as_ref().map(|constraint| constraint.within.clone())
+        self.constraint.as_ref().map(|constraint| constraint.within.clone())
     }
 
     /// Whether `rule` gives node `me` no turn, and only other nodes have clocks. The scenario may then
@@ -243,7 +243,7 @@ impl<P: Protocol> Scenario<P> {
 
     /// Whether `world` satisfies the state constraint.
     pub(crate) fn includes(&self, world: &World<P>) -> bool {
-        self.boundary.as_ref().is_none_or(|constraint| constraint.includes(&self.protocol, world))
+        self.constraint.as_ref().is_none_or(|constraint| constraint.includes(&self.protocol, world))
     }
 }
 

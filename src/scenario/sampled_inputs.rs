@@ -62,7 +62,7 @@ impl<I: std::fmt::Debug + 'static> RandomInputs<I> {
 impl<P: Protocol> Scenario<P> {
     /// Returns the protocol's strategy, unless the settings of the simulation generate the requests.
     pub(crate) fn random_inputs(&self) -> Option<RandomInputs<P::Input>> {
-        self.protocol.random_inputs().filter(|_| !self.storm.generates_requests())
+        self.protocol.random_inputs().filter(|_| !self.simulation.generates_requests())
     }
 
     pub(crate) fn has_random_inputs(&self) -> bool {
@@ -71,24 +71,24 @@ impl<P: Protocol> Scenario<P> {
 
     /// Whether the clients of a simulation do not follow the scripts.
     pub(crate) fn generates_requests(&self) -> bool {
-        self.storm.generates_requests() || self.has_random_inputs()
+        self.simulation.generates_requests() || self.has_random_inputs()
     }
 
     /// Returns the most clients of a simulated run.
     pub(crate) fn simulated_clients(&self) -> u8 {
         match self.random_inputs() {
             Some(inputs) => inputs.clients,
-            None if self.storm.generates_requests() => self.storm.clients,
-            None => self.lanes.len() as u8,
+            None if self.simulation.generates_requests() => self.simulation.clients,
+            None => self.scripts.len() as u8,
         }
     }
 
     /// Gives the search a few inputs of the strategy, if there is one and no script has an input.
     pub(crate) fn with_sampled_scripts(mut self) -> Self {
-        if self.lanes.iter().all(|script| script.inputs.is_empty())
+        if self.scripts.iter().all(|script| script.inputs.is_empty())
             && let Some(inputs) = self.random_inputs()
         {
-            self.lanes = sampled_scripts(&inputs);
+            self.scripts = sampled_scripts(&inputs);
         }
         self
     }
@@ -99,7 +99,7 @@ impl<P: Protocol> Scenario<P> {
         let inputs = |scripts: &[ClientScript<P>]| {
             Vec::from_iter(scripts.iter().map(|script| script.inputs.clone()))
         };
-        (self.lanes.is_empty() || inputs(&self.lanes) == inputs(&sampled)).then_some(sampled)
+        (self.scripts.is_empty() || inputs(&self.scripts) == inputs(&sampled)).then_some(sampled)
     }
 
     /// Returns whether simulated runs may stand in for a search that has not reached `what`. A goal may
@@ -124,7 +124,7 @@ impl<P: Protocol> Scenario<P> {
     /// Returns the nodes that the scripts and the strategy name as targets.
     pub(super) fn input_targets(&self) -> Vec<NodeId> {
         let mut targets = self.random_inputs().map_or(Vec::new(), |inputs| inputs.targets);
-        for (to, _) in self.lanes.iter().flat_map(|script| &script.inputs) {
+        for (to, _) in self.scripts.iter().flat_map(|script| &script.inputs) {
             if let To::Node(node) = to {
                 targets.push(*node);
             }

@@ -342,8 +342,8 @@ impl<P: Protocol> Scenario<P> {
     /// Invariants, goals and refinements have no effect on the result.
     pub fn simulated_faults(&self) -> FaultKinds {
         if self.has_explicit_kinds() {
-            let duplication = self.storm.kinds.duplication && !self.has_connections();
-            return FaultKinds { duplication, ..self.storm.kinds };
+            let duplication = self.simulation.kinds.duplication && !self.has_connections();
+            return FaultKinds { duplication, ..self.simulation.kinds };
         }
         let Faults { crashes, restarts, wipes, drops, duplicates } = self.faults;
         let any = self.links == Links::Set;
@@ -380,20 +380,20 @@ impl<P: Protocol> Scenario<P> {
 
     /// Whether the kinds of fault were set explicitly.
     pub(crate) fn has_explicit_kinds(&self) -> bool {
-        self.storm.named || self.storm.kinds != FaultKinds::ALL
+        self.simulation.named || self.simulation.kinds != FaultKinds::ALL
     }
 
     /// Returns the requests that a simulated client may send as its request `number`.
     pub(crate) fn requests(&self, client: ClientId, number: u32) -> Vec<(To, P::Input)> {
         let mut requests = Vec::new();
-        if let Some(Operations { names, keys, request }) = self.storm.operations {
+        if let Some(Operations { names, keys, request }) = self.simulation.operations {
             for key in 0..keys {
                 for operation in names {
                     let sampled = SampledOperation { client, number, operation, key };
                     requests.extend(request(&self.protocol, &sampled));
                 }
             }
-        } else if let Some(request) = self.storm.request {
+        } else if let Some(request) = self.simulation.request {
             requests.extend(request(&self.protocol, client, number));
         }
         requests
@@ -401,7 +401,7 @@ impl<P: Protocol> Scenario<P> {
 
     /// Whether the scenario has a progress goal without a deadline. Programs always have one.
     pub(crate) fn waits_for_slow_runs(&self) -> bool {
-        let config = &self.storm;
+        let config = &self.simulation;
         config.progress.as_ref().is_some_and(|goal| goal.deadline.is_none() && goal.audit.is_none())
             && (config.stormy, config.healed) == (DEFAULT_PHASE, DEFAULT_PHASE)
             && !self.runs_programs()
@@ -409,12 +409,12 @@ impl<P: Protocol> Scenario<P> {
 
     /// Returns the function that matches events to requests, if simulated clients wait for answers.
     pub(crate) fn answered(&self) -> Option<Answered<P>> {
-        self.protocol.awaited_answers().or(self.storm.answered)
+        self.protocol.awaited_answers().or(self.simulation.answered)
     }
 
     /// Whether simulated clients repeat their scripts.
     pub(crate) fn repeats(&self) -> bool {
-        let config = &self.storm;
+        let config = &self.simulation;
         !self.generates_requests()
             && !self.waits_without_retries()
             && config.repeats.unwrap_or(!self.has_explicit_kinds())

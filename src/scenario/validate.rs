@@ -71,7 +71,7 @@ impl<P: Protocol> Scenario<P> {
             return Ok(());
         }
 
-        if !self.patience.is_empty() {
+        if !self.timing_assumptions.is_empty() {
             return Err("timers cannot wait for messages on set links, where every message stays \
                         in flight: use unordered or FIFO links"
                 .to_string());
@@ -95,8 +95,8 @@ impl<P: Protocol> Scenario<P> {
                 goal.name
             ));
         }
-        if let Some(goal) = &self.storm.progress
-            && self.storm.progress_timeout() == Span::ZERO
+        if let Some(goal) = &self.simulation.progress
+            && self.simulation.progress_timeout() == Span::ZERO
         {
             let setter =
                 if goal.deadline.is_some() { "Goal::within" } else { "SimulationConfig::lasts" };

@@ -32,14 +32,16 @@ impl<P: Protocol> Scenario<P> {
             parameters: self.parameters,
             protocol: wrap(self.protocol),
             nodes: self.nodes,
-            least_nodes: self.least_nodes,
+            min_nodes: self.min_nodes,
             names: self.names,
             links: self.links,
-            lengths_told: self.lengths_told,
+            keeps_timer_delays: self.keeps_timer_delays,
             timers: map_vec(&self.timers, lift_rule),
-            patience: Vec::new(),
-            lanes: map_vec(&self.lanes, |script| ClientScript { inputs: script.inputs.clone() }),
-            offered: None,
+            timing_assumptions: Vec::new(),
+            scripts: map_vec(&self.scripts, |script| ClientScript {
+                inputs: script.inputs.clone(),
+            }),
+            input_guard: None,
             faults: self.faults,
             may_crash: self.may_crash,
             lost_only_when_down: self.lost_only_when_down,
@@ -47,10 +49,10 @@ impl<P: Protocol> Scenario<P> {
             invariants: map_vec(&self.invariants, |invariant| invariant.clone().lifted(inner)),
             goals: map_vec(&self.goals, |goal| goal.clone().seen_through()),
             depth: self.depth,
-            boundary: None,
+            constraint: None,
             prefix: self.prefix.map(|(name, steps)| (name, map_vec(&steps, lift_step))),
             waypoints: Vec::new(),
-            storm: lift_simulation(self.storm),
+            simulation: lift_simulation(self.simulation),
         }
     }
 
@@ -58,11 +60,11 @@ impl<P: Protocol> Scenario<P> {
     /// cannot be wrapped in a closure, so it cannot be converted.
     fn unconvertible_setting(&self) -> Option<&'static str> {
         let calls = [
-            (!self.patience.is_empty(), "timers_wait_for"),
-            (self.offered.is_some(), "input_guard"),
-            (self.boundary.is_some(), "constraint"),
+            (!self.timing_assumptions.is_empty(), "timers_wait_for"),
+            (self.input_guard.is_some(), "input_guard"),
+            (self.constraint.is_some(), "constraint"),
             (!self.waypoints.is_empty(), "waypoint"),
-            (self.storm.generates_requests(), "simulation"),
+            (self.simulation.generates_requests(), "simulation"),
         ];
         calls.into_iter().find_map(|(is_called, call)| is_called.then_some(call))
     }

@@ -98,7 +98,7 @@ fn max_down(scenario: &AnyScenario, trace: &[AnyStep], violation: &Failure) -> O
 
 /// Returns whether at most the last step leaves the state constraint. Faults stop only within it.
 fn is_constrained(scenario: &AnyScenario, trace: &[AnyStep], violation: &Failure) -> bool {
-    if scenario.boundary.is_none() {
+    if scenario.constraint.is_none() {
         return true;
     }
     let (start, steps) = trace.split_at(initial_step_count(trace));
@@ -113,7 +113,7 @@ fn is_constrained(scenario: &AnyScenario, trace: &[AnyStep], violation: &Failure
 
 /// Returns whether no timer fires that a timing assumption holds back until a handshake has ended.
 fn awaits_handshakes(scenario: &AnyScenario, trace: &[AnyStep]) -> bool {
-    if !scenario.has_tcp() || scenario.patience.is_empty() {
+    if !scenario.has_tcp() || scenario.timing_assumptions.is_empty() {
         return true;
     }
     let (start, steps) = trace.split_at(initial_step_count(trace));
@@ -130,7 +130,7 @@ fn awaits_handshakes(scenario: &AnyScenario, trace: &[AnyStep]) -> bool {
 
 /// Returns whether enough nodes are up after each step.
 fn is_available(scenario: &AnyScenario, trace: &[AnyStep]) -> bool {
-    let needed = usize::from(scenario.storm.keeps.of(scenario.nodes as u8));
+    let needed = usize::from(scenario.simulation.keeps.of(scenario.nodes as u8));
     down_counts(trace).all(|down| down + needed <= scenario.nodes)
 }
 

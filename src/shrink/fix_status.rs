@@ -55,7 +55,7 @@ pub(crate) fn contains(scenario: &AnyScenario, trace: &[AnyStep]) -> bool {
     let mut affordable = |step: &AnyStep| {
         let allowed = match &step.act {
             AnyAct::Input { client, input } => {
-                let sent = usage.lanes.get(usize::from(client.0));
+                let sent = usage.scripts.get(usize::from(client.0));
                 let next = sent.and_then(|sent| scenario.next_input(*client, *sent));
                 next.is_some_and(|(to, next)| next == input && to.admits(step.node))
             }
@@ -117,7 +117,7 @@ pub(crate) fn may_depend_on_samples(scenario: &AnyScenario, trace: &[AnyStep]) -
 pub(crate) fn stays_within_constraint(scenario: &AnyScenario, trace: &[AnyStep]) -> bool {
     let mut was_within = true;
     let mut stays = true;
-    if scenario.boundary.is_some() {
+    if scenario.constraint.is_some() {
         replay_with(&without_monitors(scenario), trace, None, &mut |_, state| {
             stays &= was_within;
             was_within = state.panicked.is_some() || scenario.includes(&state.world);
@@ -128,7 +128,7 @@ pub(crate) fn stays_within_constraint(scenario: &AnyScenario, trace: &[AnyStep])
 
 /// The same for a lenient replay, which guesses how a change to the code has renumbered messages.
 pub(crate) fn seems_within_constraint(scenario: &AnyScenario, trace: &[AnyStep]) -> bool {
-    if scenario.boundary.is_none() {
+    if scenario.constraint.is_none() {
         return true;
     }
     let scenario = &without_monitors(scenario);
@@ -165,7 +165,7 @@ pub(crate) fn bounded_by(scenario: &AnyScenario, trace: &[AnyStep]) -> AnyScenar
         }
     }
     if stays_within_constraint(scenario, trace) {
-        bounded.boundary.clone_from(&scenario.boundary);
+        bounded.constraint.clone_from(&scenario.constraint);
     }
     // What happens after faults stop depends on which kinds of fault there are.
     if scenario.has_invariant(InvariantKind::Recovers)
@@ -205,7 +205,7 @@ fn is_within_budget(scenario: &AnyScenario, state: &SearchState, step: &AnyStep)
     let AnyAct::Input { client, input } = &step.act else {
         return state.check_budget(scenario, step).is_ok();
     };
-    let sent = state.ledger.lanes[usize::from(client.0)];
+    let sent = state.budget_usage.scripts[usize::from(client.0)];
     scenario.next_input(*client, sent).is_some_and(|(_, next)| next == input)
 }
 

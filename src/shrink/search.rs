@@ -50,7 +50,7 @@ pub(super) fn with_first_requests(shrinker: &mut TraceShrinker<'_>) {
     let (scenario, steps) = (&shrinker.scenario, shrinker.failing.steps());
     let Some(requests) = shrinker.allowed.requests.filter(|it| !it.are_random) else { return };
     let mut bounded = within_budget_of(scenario, &shrinker.failing);
-    let each = bounded.lanes.iter().map(|script| script.inputs.len() as u32).max().unwrap_or(1);
+    let each = bounded.scripts.iter().map(|script| script.inputs.len() as u32).max().unwrap_or(1);
     let clients = scenario.simulated_clients();
     if clients == 0
         || !(2..=MAX_LEN_FOR_REQUESTS).contains(&steps)
@@ -65,7 +65,7 @@ pub(super) fn with_first_requests(shrinker: &mut TraceShrinker<'_>) {
         };
         ClientScript { inputs: (0..each).map_while(request).collect() }
     };
-    bounded.lanes = (0..clients).map(script).collect();
+    bounded.scripts = (0..clients).map(script).collect();
     bounded.depth = Some(steps as u32 - 1);
     accept_first_found(shrinker, &bounded);
 }
@@ -118,7 +118,7 @@ fn search(
 pub(super) fn shorter(shrinker: &mut TraceShrinker<'_>) -> Minimality {
     let mut bounded = within_budget_of(&shrinker.scenario, &shrinker.failing);
     if shrinker.allowed.constrained {
-        bounded.boundary.clone_from(&shrinker.scenario.boundary);
+        bounded.constraint.clone_from(&shrinker.scenario.constraint);
     }
     // The trace's own counts imply the other bounds on timers. A prefix need not keep their turns.
     if shrinker.allowed.searched && shrinker.scenario.prefix.is_none() {
@@ -184,7 +184,7 @@ pub(super) fn within_budget_of(scenario: &AnyScenario, trace: &[AnyStep]) -> Any
     let mut bounded = scenario.clone();
     bounded.prefix = None;
     bounded.waypoints = Vec::new();
-    bounded.boundary = None;
+    bounded.constraint = None;
     bounded.depth = None;
     let mut faults = Faults::NONE;
     let mut timers: BTreeMap<&Value, u16> = BTreeMap::new();
@@ -234,7 +234,7 @@ pub(super) fn within_budget_of(scenario: &AnyScenario, trace: &[AnyStep]) -> Any
         bounded.timers.push(AnyTimerRule { firing: TimerBound::Times(resets), ..rule.clone() });
     }
     bounded.faults = faults;
-    bounded.lanes = scripts;
+    bounded.scripts = scripts;
     bounded.clocks.until = ticks.into_iter().max().unwrap_or(0);
     bounded
 }

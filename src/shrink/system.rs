@@ -23,7 +23,7 @@ impl<F: Shrinkable> Shrinker<'_, F> {
         if violated.is_some_and(|invariant| invariant.refinement().is_some()) {
             return;
         }
-        for nodes in self.scenario.least_nodes..self.scenario.nodes {
+        for nodes in self.scenario.min_nodes..self.scenario.nodes {
             let smaller = self.scenario.with_nodes(nodes);
             // The protocol's configuration, such as a quorum, may be meant for the original size.
             if self.stalls_without_faults(&smaller)
@@ -155,7 +155,7 @@ pub(super) fn slow_down_clients(shrinker: &mut TraceShrinker<'_>, origin: &Origi
         return;
     }
     let mut scenario = shrinker.scenario.clone();
-    scenario.storm.steps = shrinker.failing.len() as u64;
+    scenario.simulation.steps = shrinker.failing.len() as u64;
     while factor > 1 && !shrinker.is_exhausted() {
         shrinker.tries += 1;
         let mut plan = origin.plan.clone();

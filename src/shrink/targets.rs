@@ -18,7 +18,7 @@ pub(super) struct Targets(BTreeMap<(ClientId, Value), Vec<To>>);
 impl Targets {
     pub(super) fn new(scenario: &AnyScenario, trace: &[AnyStep]) -> Targets {
         let mut known: BTreeMap<(ClientId, Value), Vec<To>> = BTreeMap::new();
-        for (script, client) in scenario.lanes.iter().zip(0..) {
+        for (script, client) in scenario.scripts.iter().zip(0..) {
             for (to, input) in &script.inputs {
                 known.entry((ClientId(client), input.clone())).or_default().push(*to);
             }
@@ -38,7 +38,7 @@ impl Targets {
                 known.insert((*client, (*input).clone()), Vec::from_iter(to));
             }
         }
-        let Some(request) = scenario.storm.request else { return Targets(known) };
+        let Some(request) = scenario.simulation.request else { return Targets(known) };
         for inputs in distinct(missing).chunk_by(|one, other| one.0 == other.0) {
             let client = inputs[0].0;
             let mut left = inputs.len();

@@ -22,12 +22,12 @@ impl IgnoredBound {
     /// Returns the bound in which two scenarios differ, or `None` if their runs differ too.
     #[inline]
     pub fn between(one: &AnyScenario, other: &AnyScenario) -> Option<IgnoredBound> {
-        let scripts = |it: &AnyScenario| format!("{:?}", it.lanes);
+        let scripts = |it: &AnyScenario| format!("{:?}", it.scripts);
         let runs = |it: &AnyScenario| {
             let faults = (it.simulated_faults(), it.permanent_crashes());
             let scripts = (!it.generates_requests()).then(|| scripts(it));
             let clocks = (it.clocks.of.clone(), it.clocks.apart, it.clocks.tick);
-            let config = &it.storm;
+            let config = &it.simulation;
             let phases = (config.stormy, config.healed, config.steps, config.keeps);
             (it.simulation_bounds(), faults, scripts, clocks, phases)
         };
@@ -48,7 +48,8 @@ impl IgnoredBound {
         let time = |it: &AnyScenario| {
             (it.clocks.until, Vec::from_iter(it.timers.iter().map(|rule| rule.firing.clone())))
         };
-        let clients = |it: &AnyScenario| format!("{:?}", (&it.storm, &it.offered, &it.may_crash));
+        let clients =
+            |it: &AnyScenario| format!("{:?}", (&it.simulation, &it.input_guard, &it.may_crash));
         let checks = |it: &AnyScenario| format!("{:?}", (&it.invariants, &it.goals));
         // Erased guards cannot be compared, but an invariant says if its assumption is broken.
         let has_other_assumptions = one.invariants.iter().any(|own| {

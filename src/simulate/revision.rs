@@ -61,7 +61,8 @@ const CORRECTIONS: &[Correction] = &[
     Correction {
         since: Revision(1),
         affects: |scenario, _| {
-            scenario.boundary.is_some() && RecoveryCheck::new(scenario, None) == RecoveryCheck::Due
+            scenario.constraint.is_some()
+                && RecoveryCheck::new(scenario, None) == RecoveryCheck::Due
         },
         before: "did not check recovery in runs that ended at the state constraint",
     },

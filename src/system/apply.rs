@@ -2,9 +2,6 @@
 //!
 //! These methods of `World` are the reference implementation. Tests compare every faster engine
 //! with them.
-//!
-//! Two public fields keep their released names: `World::mail` has the mailboxes, and
-//! `Scenario::patience` the timing assumptions.
 
 use std::sync::Arc;
 
@@ -131,7 +128,7 @@ impl<P: Protocol> World<P> {
         me: NodeId,
         timer: &P::Timer,
     ) -> Option<&'static str> {
-        let assumptions = &scenario.patience;
+        let assumptions = &scenario.timing_assumptions;
         let blocks = |&rule: &usize| {
             scenario.rules().is_held_back(rule, timer)
                 && (self.awaits_in_flight(scenario, rule, me)
@@ -143,7 +140,7 @@ impl<P: Protocol> World<P> {
     /// Returns whether a timing assumption keeps a timer from firing before faults stop.
     pub(crate) fn holds_back(&self, scenario: &Scenario<P>, me: NodeId, timer: &P::Timer) -> bool {
         self.blocking_assumption(scenario, me, timer).is_some()
-            || (0..scenario.patience.len()).any(|rule| {
+            || (0..scenario.timing_assumptions.len()).any(|rule| {
                 self.awaits_buffered(scenario, rule, me, Buffers::All)
                     && scenario.rules().is_held_back(rule, timer)
             })

@@ -245,7 +245,7 @@ impl<'a> Continuation<'a> {
 
     /// Schedules the reports of a perfect failure detector about the nodes that are down.
     fn schedule_reports(&mut self) {
-        for (to, input) in self.scenario.lanes.iter().flat_map(|script| &script.inputs) {
+        for (to, input) in self.scenario.scripts.iter().flat_map(|script| &script.inputs) {
             if !self.is_report(input) {
                 continue;
             }

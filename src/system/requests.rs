@@ -15,13 +15,13 @@ pub(crate) struct Unaccepted(pub(crate) Vec<usize>);
 impl Unaccepted {
     /// Returns all scripted requests.
     pub(crate) fn all(scenario: &AnyScenario) -> Unaccepted {
-        Unaccepted(scenario.lanes.iter().map(|script| script.inputs.len()).collect())
+        Unaccepted(scenario.scripts.iter().map(|script| script.inputs.len()).collect())
     }
 
     /// Removes the first `count` requests of a client's script.
     pub(crate) fn accept(&mut self, scenario: &AnyScenario, client: usize, count: usize) {
         if let Some(left) = self.0.get_mut(client) {
-            *left = scenario.lanes[client].inputs.len().saturating_sub(count).min(*left);
+            *left = scenario.scripts[client].inputs.len().saturating_sub(count).min(*left);
         }
     }
 
@@ -30,7 +30,7 @@ impl Unaccepted {
     pub(crate) fn of_simulation(scenario: &AnyScenario) -> Unaccepted {
         match scenario.random_inputs() {
             Some(inputs) => Unaccepted(vec![expected_requests(&inputs)]),
-            None if scenario.storm.generates_requests() => Unaccepted::default(),
+            None if scenario.simulation.generates_requests() => Unaccepted::default(),
             None => Unaccepted::all(scenario),
         }
     }
@@ -74,7 +74,7 @@ impl Unaccepted {
         &self,
         scenario: &'s AnyScenario,
     ) -> impl Iterator<Item = (ClientId, (Requests<'s>, Requests<'s>))> {
-        let scripts = scenario.lanes.iter().zip(&self.0).enumerate();
+        let scripts = scenario.scripts.iter().zip(&self.0).enumerate();
         scripts.filter(|(_, (_, left))| **left > 0).map(|(client, (script, left))| {
             (
                 ClientId(client as u8),

@@ -25,7 +25,7 @@ pub struct SearchState<P: Protocol = AnyProtocol> {
     /// The nodes and the messages in flight.
     pub world: World<P>,
     /// How much of each budget has been used.
-    pub ledger: Arc<BudgetUsage>,
+    pub budget_usage: Arc<BudgetUsage>,
     /// The monitors of the history invariants, in the scenario's order.
     pub watches: Arc<Vec<MonitorState<P>>>,
     /// The node whose handler panicked, and the panic. No step is enabled after a panic.
@@ -114,7 +114,7 @@ impl<P: Protocol> SearchState<P> {
     pub(crate) fn check_budget(&self, scenario: &Scenario<P>, step: &Step<P>) -> Result<(), Bound> {
         match step.act {
             Act::Tick => self.check_clock_bound(scenario, step.node),
-            _ => self.ledger.after(scenario, step).map(drop),
+            _ => self.budget_usage.after(scenario, step).map(drop),
         }
     }
 
@@ -140,7 +140,7 @@ impl<P: Protocol> SearchState<P> {
                 steps.push(Step::new(me, Act::Timeout(timer.clone())));
             }
         }
-        for (client, sent) in self.ledger.lanes.iter().enumerate() {
+        for (client, sent) in self.budget_usage.scripts.iter().enumerate() {
             let client = ClientId(client as u8);
             if let Some((to, input)) = scenario.next_input(client, *sent)
                 && to.admits(me)
@@ -202,8 +202,8 @@ impl<P: Protocol> SearchState<P> {
             return observations;
         }
         observations.has_sampled = out.choices.has_sampled;
-        if let Ok(Some(usage)) = self.ledger.after(scenario, step) {
-            self.ledger = Arc::new(usage);
+        if let Ok(Some(usage)) = self.budget_usage.after(scenario, step) {
+            self.budget_usage = Arc::new(usage);
         }
         let node = &self.world.nodes[step.node.index()];
         if is_observable(step, out) {
@@ -281,7 +281,7 @@ impl<P: Protocol> SearchState<P> {
         let mut failures = self.failures(scenario, last).into_iter();
         let found = failures.find(|failure| name.is_none_or(|name| name == failure.invariant));
         found.or_else(|| {
-            let goals = scenario.goals.iter().chain(&scenario.storm.progress);
+            let goals = scenario.goals.iter().chain(&scenario.simulation.progress);
             let goals = goals.filter(|_| name.is_none_or(|name| name == NO_PANIC));
             goals.filter_map(|goal| self.reaches(scenario, goal).err()).next()
         })

@@ -250,7 +250,7 @@ impl<P: Protocol> Start<P> {
         let panicked = observations.panicked.as_ref().map(|panic| (node, panic.to_panicked()));
         observations.has_sampled = out.choices.has_sampled;
         let usage = BudgetUsage::new(scenario).into();
-        let state = SearchState { world, ledger: usage, watches: monitors.into(), panicked };
+        let state = SearchState { world, budget_usage: usage, watches: monitors.into(), panicked };
         (Start { steps, state, observations, in_constraint: true, twins: Vec::new() }, next)
     }
 }

@@ -72,7 +72,7 @@ pub(crate) fn untested<P: Protocol>(
     let refines =
         |name| scenario.find_invariant(name).is_some_and(|found| found.refinement().is_some());
     if scenario.goals.is_empty()
-        && scenario.storm.progress.is_none()
+        && scenario.simulation.progress.is_none()
         && !scenario.history_names().any(refines)
         && !scenario.has_invariant(InvariantKind::Temporal)
     {

@@ -24,7 +24,7 @@ pub(super) fn describe_coverage(scenario: &AnyScenario, coverage: &Coverage) -> 
             "\n  {} has {}, and up to {} in flight to it",
             scenario.node_name(node.node),
             pluralize(node.locals.count, "local state"),
-            pluralize(node.most_letters, "message"),
+            pluralize(node.most_envelopes, "message"),
         );
     }
     let is_system = scenario.protocol.as_transitions().is_some();

@@ -305,11 +305,11 @@ impl AnyScenario {
     fn describe_simulation(&self, plans: &Plans, simulated: &Simulation) -> String {
         let Simulation { tally, fitted, .. } = simulated;
         let extension = if fitted.is_extended { ", or more in a slow run," } else { "" };
-        let recovery_phase = match &self.storm.progress {
+        let recovery_phase = match &self.simulation.progress {
             Some(goal) => {
                 format!(
                     ", then up to {}{extension} for `{}`",
-                    self.storm.progress_timeout(),
+                    self.simulation.progress_timeout(),
                     goal.name
                 )
             }
@@ -319,7 +319,7 @@ impl AnyScenario {
         let fault_phase = match plans {
             Plans::Given(plan) => format!("a written plan of {}", plan.stormy),
             Plans::Drawn | Plans::Preset(_) => {
-                format!("faults for up to {}", fitted.fault_phase.unwrap_or(self.storm.stormy))
+                format!("faults for up to {}", fitted.fault_phase.unwrap_or(self.simulation.stormy))
             }
         };
 

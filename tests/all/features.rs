@@ -39,16 +39,16 @@ fn simulate(bug: Option<&str>, campaign: Campaign, observer: &mut dyn Observer) 
 
 #[test]
 fn search_options_do_not_change_the_counts() {
-    let full = Limits { full: true, ..Limits::default() };
+    let full = Limits { keep_obsolete: true, ..Limits::default() };
     let counts =
         |report: &ExploreReport| (report.states, report.transitions, report.verdict.holds());
-    let expected = counts(&explore(Limits { plain: true, ..full.clone() }));
+    let expected = counts(&explore(Limits { reference: true, ..full.clone() }));
     assert!(expected.2);
 
     let threads = explore(Limits { threads: 2, force_parallel: true, ..full.clone() });
     assert_eq!(counts(&threads), expected);
 
-    let symmetric = explore(Limits { by_name: Some(0), ..full.clone() });
+    let symmetric = explore(Limits { symmetry_from: Some(0), ..full.clone() });
     assert_eq!(counts(&symmetric), expected);
     let symmetry = symmetric.searched.symmetry;
     assert!(matches!(symmetry, Symmetry::Found { states, .. } if states < expected.0));
@@ -68,13 +68,13 @@ fn search_options_do_not_change_the_counts() {
 fn discarding_obsolete_messages_shrinks_the_space() {
     let reduced = explore(Limits::default());
     assert!(reduced.verdict.holds(), "{}", reduced.verdict);
-    assert!(reduced.states < explore(Limits { full: true, ..Limits::default() }).states);
+    assert!(reduced.states < explore(Limits { keep_obsolete: true, ..Limits::default() }).states);
 }
 
 #[test]
 fn declared_symmetry_is_proved() {
     let alike = ["n0", "n1", "n2"].map(String::from).into();
-    let report = explore(Limits { alike, ..Limits::default() });
+    let report = explore(Limits { symmetric: alike, ..Limits::default() });
     assert!(report.verdict.holds(), "{}", report.verdict);
 }
 
@@ -86,7 +86,7 @@ fn a_search_at_its_state_limit_is_inconclusive() {
 
 #[test]
 fn spilling_checkpoints_and_workers_do_not_change_the_report() {
-    let limits = Limits { by_name: Some(usize::MAX), ..Limits::default() };
+    let limits = Limits { symmetry_from: Some(usize::MAX), ..Limits::default() };
     let states = explore(limits.clone()).states;
     assert_same_in_every_mode("raft", states, &limits, &|limits, observer| {
         let report = explore_with(limits, observer);

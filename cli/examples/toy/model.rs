@@ -316,7 +316,7 @@ impl Model for LockModel {
                     .clients(3, request),
             );
         if scenario_request.get("progress") == 1 {
-            scenario.storm = scenario.storm.progress(entered("enters-again"));
+            scenario.simulation = scenario.simulation.progress(entered("enters-again"));
         }
         for client in 1..=clients as u8 {
             let to = To::Node(NodeId(client));

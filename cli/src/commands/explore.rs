@@ -59,9 +59,9 @@ pub(super) fn explore(
         states: explore.states,
         all_invariants: explore.all_invariants,
         only,
-        ways: explore.distinct.unwrap_or(1),
-        full: explore.keep_obsolete,
-        plain: explore.reference,
+        distinct: explore.distinct.unwrap_or(1),
+        keep_obsolete: explore.keep_obsolete,
+        reference: explore.reference,
         threads: explore.threads.map_or_else(cores, usize::from),
         bytes: memory_limit(&explore.resources).map(|bytes| bytes.saturating_sub(used) as usize),
         spill: large.spill_dir(),
@@ -69,8 +69,8 @@ pub(super) fn explore(
         peers,
         coverage: explore.coverage,
         fingerprint: explore.fingerprint,
-        by_name: explore.no_symmetry.then_some(usize::MAX),
-        alike: explore.symmetric.clone(),
+        symmetry_from: explore.no_symmetry.then_some(usize::MAX),
+        symmetric: explore.symmetric.clone(),
         ..Limits::default()
     };
     let reduce =

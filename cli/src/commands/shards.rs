@@ -185,7 +185,7 @@ pub(super) fn run(
 
 /// Describes the runs of a shard that were not checked to their end.
 fn unchecked_runs(results: &CampaignState, checks_progress: bool) -> Vec<String> {
-    let constrained = if checks_progress { results.at_boundary } else { 0 };
+    let constrained = if checks_progress { results.at_constraint } else { 0 };
     let kinds = [
         (constrained, "ended at the state constraint before the progress goal"),
         (results.cut_short, "reached the limit on steps"),

@@ -139,7 +139,7 @@ fn searched(searched: &SearchStats) -> String {
         }
     };
     let text = if searched.on_disk { format!("{text}; spilled to disk") } else { text };
-    match &searched.dead_mail {
+    match &searched.obsolete_messages {
         ObsoleteMessages::None
         | ObsoleteMessages::Kept { .. }
         | ObsoleteMessages::Refuted { .. } => text,

@@ -133,7 +133,7 @@ impl Grade {
             let path = found_folder().join(format!("{exercise}.json"));
             write_whole(&path, &found.file).expect("the counterexample can be saved");
             subject = path.display().to_string();
-            let steps = CompactDiagram::from_trace(found.story.clone()).to_text();
+            let steps = CompactDiagram::from_trace(found.trace.clone()).to_text();
             let _ = write!(message, "\nShortest counterexample:\n\n{steps}");
         }
         panic!("{message}\nStep through it:\n{PLAY} {subject}\n");

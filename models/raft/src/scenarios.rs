@@ -193,7 +193,7 @@ fn with_wipes(mut scenario: Scenario<Counter>, wipes: u16) -> Scenario<Counter> 
     scenario.faults.wipes = wipes;
     scenario.faults.crashes = scenario.faults.crashes.max(wipes);
     scenario.faults.restarts = scenario.faults.crashes;
-    scenario.storm.kinds.wipes = wipes > 0;
+    scenario.simulation.kinds.wipes = wipes > 0;
     let all = scenario.property_names();
     scenario.assuming(wipes == 0, &all, "a server's disk survives its crash")
 }

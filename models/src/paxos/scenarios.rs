@@ -155,7 +155,7 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Paxos>, String> {
     let is_reliable = request.get("set-links") == 0 && request.get("crashes") == 0;
     let quiescence = Setup::new(request).quiescence && is_reliable;
     if quiescence {
-        scenario.storm.kinds = FaultKinds { pauses: true, ..FaultKinds::NONE };
+        scenario.simulation.kinds = FaultKinds { pauses: true, ..FaultKinds::NONE };
     }
     Ok(scenario
         .with_invariants(invariants)

@@ -171,8 +171,8 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Swim>, String> {
     if assumes_timing {
         // A crash or a partition would make a probe time out. The short suspicion of a search
         // outlasts only its few drops, and a simulation has no such budget.
-        let loss = scenario.storm.kinds.loss && is_simulation(request);
-        scenario.storm.kinds = FaultKinds { loss, ..MILD };
+        let loss = scenario.simulation.kinds.loss && is_simulation(request);
+        scenario.simulation.kinds = FaultKinds { loss, ..MILD };
         scenario = scenario.timers_wait_for(
             "nobody gives a probe up while its pings, acks and requests are on their way",
             |Timer::Probe| true,

@@ -160,10 +160,10 @@ impl FixRequest<'_> {
 
     #[inline]
     fn after_lasso(&self, file: &Counterexample, declared: AnyScenario) -> Vec<Job> {
-        let mut unbounded = Scenario { depth: None, boundary: None, ..declared.clone() };
+        let mut unbounded = Scenario { depth: None, constraint: None, ..declared.clone() };
         let other_prefix = unbounded.prefix.take_if(|(_, steps)| !file.steps.starts_with(steps));
         let has_bounds =
-            declared.depth.is_some() || declared.boundary.is_some() || other_prefix.is_some();
+            declared.depth.is_some() || declared.constraint.is_some() || other_prefix.is_some();
 
         let mut jobs =
             vec![Job::Search(Scope::Declared, declared, self.search(file)), Job::RequireProof];
@@ -204,7 +204,7 @@ impl FixRequest<'_> {
         }
         let is_within = stays_within_constraint(original, trace);
         if !is_within {
-            bounded.boundary = None;
+            bounded.constraint = None;
         }
         let is_optional = is_within
             && (declared.nodes, declared.links) == (restored.nodes, restored.links)
@@ -220,7 +220,7 @@ impl FixRequest<'_> {
         let mut near = Near { bounded, restored: restored.clone() };
         jobs.push(Job::SearchNear { near: near.clone(), is_optional });
         let may_be_excluded = is_within && !seems_within_constraint(original, trace);
-        near.bounded.boundary.take_if(|_| may_be_excluded);
+        near.bounded.constraint.take_if(|_| may_be_excluded);
         jobs.push(Job::WalkNear { near, walks, is_optional: !may_be_excluded });
 
         // This is needless if a search within narrower bounds on scheduling has found the file.
@@ -312,11 +312,11 @@ impl FixRequest<'_> {
             // The first search has followed the waypoints. No check with them can pass.
             let mut scenario = Scenario { waypoints: Vec::new(), ..declared.clone() };
             scenario.retain_invariants(|invariant| has_failed(invariant.name));
-            scenario.storm.progress.take_if(|goal| !has_failed(goal.name));
+            scenario.simulation.progress.take_if(|goal| !has_failed(goal.name));
             if self.engines == Engines::Search && scenario.lacks_scripts() {
                 // The generated requests are those of the model's other scenarios.
-                scenario.storm = SimulationConfig {
-                    progress: scenario.storm.progress,
+                scenario.simulation = SimulationConfig {
+                    progress: scenario.simulation.progress,
                     ..SimulationConfig::default()
                 };
             }

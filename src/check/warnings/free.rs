@@ -37,7 +37,7 @@ pub(super) fn warn(runner: &mut Runner<'_>) {
 /// Returns whether a property of the scenario says that something must happen in the end.
 pub(crate) fn checks_progress(scenario: &AnyScenario) -> bool {
     use InvariantKind::{Converges, Quiescent, Recovers, Temporal};
-    scenario.storm.progress.is_some()
+    scenario.simulation.progress.is_some()
         || [Recovers, Converges, Quiescent, Temporal]
             .into_iter()
             .any(|it| scenario.has_invariant(it))

@@ -130,7 +130,7 @@ fn check_knockout(
 ) -> Result<Outcome, String> {
     let request = check.request(budget);
     if request.simulates && scenario.prefix.is_none() {
-        scenario.storm.repeats = request.repeats;
+        scenario.simulation.repeats = request.repeats;
         let campaign = Campaign { threads: 1, ..Campaign::new(FIRST_RUNS, request.seed) };
         let turn = &mut Turn::new(&mut check.observer, FIRST_WORK, Ending::Interrupt);
         let simulated = simulate(&scenario, &campaign, Sampler::Both, Extras::default(), turn)?;

@@ -33,9 +33,9 @@ pub(super) fn warn(runner: &mut Runner<'_>) {
 pub(super) fn variant(scenario: &AnyScenario) -> AnyScenario {
     let mut variant = scenario.clone();
     // With fewer nodes, the scripts of a saved trace would differ.
-    variant.least_nodes = scenario.nodes;
+    variant.min_nodes = scenario.nodes;
     // A stalled run has no steps to show which inputs and crashes it needs.
-    variant.storm.progress = None;
+    variant.simulation.progress = None;
     variant
 }
 
@@ -55,7 +55,7 @@ pub(super) fn missed(found: Finished) -> Warning {
 
 fn repeat_inputs(runner: &mut Runner<'_>) {
     let scenario = &runner.pass.scenario;
-    let is_once = runner.request.repeats.or(scenario.storm.repeats) == Some(false);
+    let is_once = runner.request.repeats.or(scenario.simulation.repeats) == Some(false);
     if is_once
         || scenario.waits_without_retries()
         || scenario.generates_requests()
@@ -65,7 +65,7 @@ fn repeat_inputs(runner: &mut Runner<'_>) {
     }
 
     let mut simulated = scenario.clone();
-    simulated.storm.repeats = runner.request.repeats_in(scenario);
+    simulated.simulation.repeats = runner.request.repeats_in(scenario);
     let twice = with_scripts_repeated(scenario, 2);
     let often = with_scripts_repeated(
         scenario,
@@ -97,7 +97,7 @@ fn repeat_inputs(runner: &mut Runner<'_>) {
 
 fn with_scripts_repeated(scenario: &AnyScenario, times: usize) -> AnyScenario {
     let mut repeated = variant(scenario);
-    for script in &mut repeated.lanes {
+    for script in &mut repeated.scripts {
         script.inputs = vec![script.inputs.clone(); times].concat();
     }
     repeated
@@ -115,7 +115,7 @@ fn needing_repeats(mut found: Finished) -> Finished {
 
 /// Returns whether each client sends a prefix of its script.
 fn follows_scripts(scenario: &AnyScenario, trace: &[AnyStep]) -> bool {
-    scenario.lanes.iter().zip((0..=u8::MAX).map(ClientId)).all(|(script, sender)| {
+    scenario.scripts.iter().zip((0..=u8::MAX).map(ClientId)).all(|(script, sender)| {
         let script = Vec::from_iter(script.inputs.iter().map(|(_, input)| input));
         let sent = trace.iter().filter_map(|step| match &step.act {
             Act::Input { client, input } if *client == sender => Some(input),

@@ -117,7 +117,7 @@ fn accepted_at_rest(scenario: &AnyScenario, inputs: &[ScriptedInput]) -> Vec<Scr
         let mut walker = Walker::start(scenario, run);
         settle(&walker, None);
         for _ in 0..WALK_STEPS {
-            let sent = walker.state.ledger.lanes.clone();
+            let sent = walker.state.budget_usage.scripts.clone();
             let Some(step) = walker.advance(|_| true) else { break };
             if let Act::Input { client, .. } = step.act {
                 let position = sent[usize::from(client.0)];

@@ -206,7 +206,7 @@ impl LogChecker<'_> {
         let mut found = Vec::new();
         let mut is_partial = false;
         let mut compared = 0;
-        'lanes: for (queue, chain) in link.queues.iter().enumerate() {
+        'queues: for (queue, chain) in link.queues.iter().enumerate() {
             let recent = chain.iter().take_while(|entry| entry.seq >= earliest.max(after_seq + 1));
             for entry in recent.filter(|entry| entry.payload.keys.contains(&key)) {
                 if !link.is_ready(self.faults, entry.seq) {
@@ -214,14 +214,14 @@ impl LogChecker<'_> {
                 }
                 compared += 1;
                 if !self.faults.in_order && self.cuts.stops_comparing(compared) {
-                    break 'lanes;
+                    break 'queues;
                 }
                 let view = self.view(Verb::Receive, &entry.payload.message);
                 if view.matches(&self.lines.reader.names, line) {
                     found.push((queue, entry));
                     is_partial = !view.matches_exactly(line);
                     if !(self.faults.in_order || mixed && is_partial) {
-                        break 'lanes;
+                        break 'queues;
                     }
                 }
             }
@@ -363,8 +363,8 @@ impl LogChecker<'_> {
         let reachable =
             if self.lines.kinds.include_all(Verb::Input) { 0 } else { self.lines.inputs + 1 };
         let requests = reachable.max(LISTED_REQUESTS) as u32;
-        let scripts = scenario.lanes.iter().filter(|script| script.inputs.len() > 1);
-        let clients = (0..scenario.storm.clients).map(ClientId);
+        let scripts = scenario.scripts.iter().filter(|script| script.inputs.len() > 1);
+        let clients = (0..scenario.simulation.clients).map(ClientId);
         let simulated = clients.flat_map(|client| {
             (0..requests).flat_map(move |number| scenario.requests(client, number))
         });
@@ -384,7 +384,7 @@ impl LogChecker<'_> {
 
     fn input_cause(&mut self, ClientInput { client, input, is_retry }: ClientInput) -> StepCause {
         // A workload with operations can have more sessions than the scenario has clients.
-        self.cuts.cut_if(self.scenario.storm.operations.is_some(), SearchCut::MoreClients);
+        self.cuts.cut_if(self.scenario.simulation.operations.is_some(), SearchCut::MoreClients);
         let act = Act::Input { client: ClientId(client as u8), input };
         let cost = if is_retry { cost::UNUSUAL } else { 0 };
         StepCause { client_index: (!is_retry).then_some(client), cost, ..StepCause::new(act) }
@@ -395,7 +395,7 @@ impl LogChecker<'_> {
         let scenario = self.scenario;
         let mut inputs = Vec::new();
         for (client, &count) in run.request_counts.iter().enumerate() {
-            let script = scenario.lanes.get(client).map_or(&[][..], |script| &script.inputs);
+            let script = scenario.scripts.get(client).map_or(&[][..], |script| &script.inputs);
             let last = count.checked_sub(1).filter(|_| scenario.retries());
             for number in [Some(count), last].into_iter().flatten() {
                 let index = if scenario.repeats() && !script.is_empty() {

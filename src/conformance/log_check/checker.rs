@@ -85,7 +85,7 @@ pub(super) struct SentGroup {
 #[derive(Clone)]
 pub(super) struct StepCause {
     pub(super) act: AnyAct,
-    /// For a delivery, the message's lane and stamp.
+    /// For a delivery, the message's queue and stamp.
     pub(super) slot: (usize, u32),
     /// The scenario's client whose next request it is.
     pub(super) client_index: Option<usize>,
@@ -154,7 +154,7 @@ impl<'a> LogChecker<'a> {
                 NodePhase::Unstarted,
             ))
         };
-        let clients = scenario.lanes.len().max(usize::from(scenario.storm.clients));
+        let clients = scenario.scripts.len().max(usize::from(scenario.simulation.clients));
         let inbox = Rc::new(vec![Channel::default(); scenario.nodes]);
         Ok(Explanation {
             nodes: scenario.node_ids().map(unstarted).collect::<Result<_, String>>()?,

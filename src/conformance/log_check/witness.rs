@@ -135,8 +135,8 @@ fn relaxed(strict: &AnyScenario) -> AnyScenario {
     let mut scenario = strict.clone();
     scenario.retain_invariants(is_safety);
     scenario.goals.clear();
-    scenario.patience.clear();
-    scenario.offered = None;
+    scenario.timing_assumptions.clear();
+    scenario.input_guard = None;
     scenario.may_crash = None;
     scenario.lost_only_when_down = false;
     scenario.clocks.apart = u64::MAX;
@@ -183,7 +183,7 @@ impl<'a> Replayer<'a> {
             holding: holding.collect(),
             current: SearchState {
                 world: World { nodes: Vec::new(), mail: mailboxes },
-                ledger: BudgetUsage::new(relaxed).into(),
+                budget_usage: BudgetUsage::new(relaxed).into(),
                 watches: initial_monitors(relaxed).into(),
                 panicked: None,
             },

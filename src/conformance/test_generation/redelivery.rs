@@ -124,7 +124,7 @@ impl<'a> LateWalk<'a> {
             newest: BTreeMap::new(),
             changes: vec![(0, 0); scenario.nodes],
             request_counts: BTreeMap::new(),
-            is_simulated: prefix.is_empty() && scenario.storm.clients > 0,
+            is_simulated: prefix.is_empty() && scenario.simulation.clients > 0,
             restarts,
         };
         for (to, mailbox) in scenario.node_ids().zip(walk.current.world.mail.clone()) {
@@ -252,16 +252,19 @@ impl<'a> LateWalk<'a> {
     fn requests(&self, me: NodeId) -> Vec<AnyStep> {
         let scenario = self.scenario;
         let mut steps = Vec::new();
-        let scripted = || scenario.lanes.iter().flat_map(|script| &script.inputs);
-        let clients =
-            if self.is_simulated { scenario.storm.clients } else { scenario.lanes.len() as u8 };
+        let scripted = || scenario.scripts.iter().flat_map(|script| &script.inputs);
+        let clients = if self.is_simulated {
+            scenario.simulation.clients
+        } else {
+            scenario.scripts.len() as u8
+        };
         for client in (0..clients).map(ClientId) {
             let number = self.request_counts.get(&client).copied().unwrap_or(0);
             let requests = if self.is_simulated {
                 scenario.requests(client, number)
             } else {
                 Vec::from_iter(
-                    scenario.lanes[usize::from(client.0)].inputs.get(number as usize).cloned(),
+                    scenario.scripts[usize::from(client.0)].inputs.get(number as usize).cloned(),
                 )
             };
             for (to, input) in requests {

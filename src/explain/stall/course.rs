@@ -54,7 +54,7 @@ impl Course {
         Journal { steps, answers, .. }: &Journal,
     ) -> Course {
         let mut watched = without_monitors(scenario);
-        watched.goals.extend(scenario.storm.progress.clone());
+        watched.goals.extend(scenario.simulation.progress.clone());
         let mut replay = LongReplay::new(&watched, steps);
         let has_answers = scenario.client_rule() != ClientRule::Continues;
         let mut answers = answers.iter().peekable();

@@ -170,7 +170,7 @@ pub(crate) fn describe_plan(scenario: &AnyScenario, plan: &Plan) -> String {
     if scenario.profile().has_timeline() && !scenario.profile().has_workload {
         workload.clients = 0;
     } else if !scenario.generates_requests() {
-        workload.clients = scenario.lanes.len() as u8;
+        workload.clients = scenario.scripts.len() as u8;
     }
     if !scenario.retries() {
         (workload.gives_up, workload.waits) = (0, None);

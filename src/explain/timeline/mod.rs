@@ -183,7 +183,7 @@ impl Timeline {
             rest.faults.clear();
         }
         timeline.notes.push(describe_plan(scenario, &rest).trim_end().replace('\n', "; "));
-        if outcome.cut_short || outcome.at_boundary {
+        if outcome.cut_short || outcome.at_constraint {
             timeline.notes.push("the step limit or the state constraint ends the run".to_string());
         }
         if let (None, Some(violation)) = (only, outcome.violation) {

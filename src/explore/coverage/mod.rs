@@ -120,7 +120,8 @@ pub struct NodeStates {
     /// The node's mailboxes. The parts are kinds of message.
     pub mails: ValueSummary,
     /// The largest number of messages in flight to the node at once.
-    pub most_letters: usize,
+    #[serde(rename = "most_letters")]
+    pub most_envelopes: usize,
 }
 
 /// The maximum number of values that are analysed in each [`ValueSummary`].
@@ -321,7 +322,7 @@ mod tests {
     }
 
     fn node(node_id: u8, locals: ValueSummary, mailboxes: ValueSummary) -> NodeStates {
-        NodeStates { node: NodeId(node_id), slots: 0, locals, mails: mailboxes, most_letters: 0 }
+        NodeStates { node: NodeId(node_id), slots: 0, locals, mails: mailboxes, most_envelopes: 0 }
     }
 
     #[test]

@@ -84,7 +84,7 @@ impl Core<'_> {
         worker: &mut Worker<W>,
     ) {
         let Worker { candidates, outside, outside_cache, .. } = worker;
-        let Some(constraint) = &self.scenario.boundary else { return };
+        let Some(constraint) = &self.scenario.constraint else { return };
         if let ConstraintPredicate::Nodes(_) = constraint.within {
             if worker.expander.emitted_outside {
                 for (key, origin) in candidates.keys.iter().zip(&candidates.origins) {
@@ -139,7 +139,7 @@ impl Core<'_> {
         max_states: Option<usize>,
         threads: usize,
     ) -> Result<(), String> {
-        if self.scenario.boundary.is_some() {
+        if self.scenario.constraint.is_some() {
             parallel::for_each("constraint", threads, &mut *workers, &|_, worker| {
                 self.mark_outside(visited, values, worker)
             });
@@ -189,7 +189,7 @@ impl Core<'_> {
             counts = self.recount(visited, &mut workers[0], checked);
         }
         self.counts.add(&counts);
-        self.findings.cut.extend((cut_transitions > 0).then_some(Bound::Boundary));
+        self.findings.cut.extend((cut_transitions > 0).then_some(Bound::Constraint));
         if self.scenario.has_global_constraint() {
             self.counts.transitions -= cut_transitions;
         }

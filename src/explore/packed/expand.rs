@@ -34,7 +34,7 @@ use crate::scenario::Bound;
 pub(super) type BoundSet = [u64; 4];
 
 /// The bit of the state constraint in a [`BoundSet`].
-const CONSTRAINT: u32 = bound_id(Bound::Boundary);
+const CONSTRAINT: u32 = bound_id(Bound::Constraint);
 
 /// The number of notes that are collected before they are counted.
 const NOTE_BUFFER_LEN: usize = 1 << 12;
@@ -374,7 +374,7 @@ impl<'a, W: Word> Expansion<'a, W> {
         }
     }
 
-    /// Returns whether an input is offered at a node now, or `None` if the tables do not know.
+    /// Returns whether an input is allowed at a node now, or `None` if the tables do not know.
     #[inline]
     fn is_enabled(&mut self, node: usize, input: u32) -> Option<bool> {
         let Some(offers) = &self.tables.input_guard else {
@@ -382,7 +382,7 @@ impl<'a, W: Word> Expansion<'a, W> {
         };
         let entry = match offers.subjects.get(input as usize) {
             Some(&subject) => {
-                // No input is offered about a node that does not exist.
+                // No input is allowed about a node that does not exist.
                 let Some(table) = self.tables.nodes.get(subject as usize) else {
                     return Some(false);
                 };

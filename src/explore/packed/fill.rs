@@ -162,7 +162,7 @@ struct SharedTables<'a> {
     costs: &'a DenseRows,
     input_ranges: &'a [(u32, u32)],
     next_inputs: &'a [u32],
-    /// Whether a function decides which inputs are offered.
+    /// Whether a function decides which inputs are allowed.
     guards_inputs: bool,
     is_reduced: bool,
     has_connections: bool,

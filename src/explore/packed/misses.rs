@@ -22,10 +22,10 @@ pub(super) enum Miss {
     Cost { usage: u32, cost: u32 },
     /// The monitors after an observation.
     Observed { monitors: u32, observed: u32 },
-    /// Whether an input is offered at a node. The state's slots start at `slots` in
+    /// Whether an input is allowed at a node. The state's slots start at `slots` in
     /// [`Misses::slots`].
     InputGuard { node: u8, input: u32, slots: u32 },
-    /// The images of a ledger under all renamings.
+    /// The images of a budget usage under all renamings.
     Usage { usage: u32 },
     /// The renamings that sort nodes whose kinds compare as in `pattern`.
     Order { pattern: u32 },

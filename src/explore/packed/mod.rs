@@ -2,7 +2,7 @@
 //! an exact integer.
 //!
 //! It discards obsolete messages and merges symmetric states, and proves both reductions as it
-//! runs. `Limits::full` and `Limits::by_name` disable them.
+//! runs. `Limits::keep_obsolete` and `Limits::symmetry_from` disable them.
 //!
 //! Read it in this order:
 //!
@@ -105,17 +105,17 @@ fn explore_once(
     limits: &Limits,
     observer: &mut dyn Observer,
 ) -> Result<Exploration, String> {
-    if limits.plain && limits.fingerprint.is_some() {
+    if limits.reference && limits.fingerprint.is_some() {
         return Err(
             "the reference search compares whole states and has no fingerprints: use only one of \
-             --reference and --fingerprint (Limits::plain, Limits::fingerprint)"
+             --reference and --fingerprint (Limits::reference, Limits::fingerprint)"
                 .to_string(),
         );
     }
-    if limits.plain {
+    if limits.reference {
         return reference::explore(scenario, limits, observer);
     }
-    let explored = if limits.alike.is_empty() {
+    let explored = if limits.symmetric.is_empty() {
         symmetry::explore_detected_symmetry(scenario, limits, Rules::None, observer)
     } else {
         symmetry::explore_declared_symmetry(scenario, limits, observer)
@@ -168,11 +168,11 @@ fn check_claims(
         Omission::UnsoundReduction(reason) => Some(reason),
         _ => None,
     });
-    let reason = match (&explored.searched.dead_mail, after_faults) {
+    let reason = match (&explored.searched.obsolete_messages, after_faults) {
         (ObsoleteMessages::Refuted { why }, _) | (_, Some(why)) => why.clone(),
         _ => return Ok(explored),
     };
-    let mut full = search(&Limits { full: true, ..limits.clone() })?;
+    let mut full = search(&Limits { keep_obsolete: true, ..limits.clone() })?;
     if !full.exhausted && full.found.is_empty() {
         // A trace without the discarded messages is a real run, if perhaps not a shortest one.
         full.found = explored.found;
@@ -182,7 +182,7 @@ fn check_claims(
         });
     }
     full.add_note(format!("obsolete messages were kept, as Protocol::ignores is wrong: {reason}"));
-    full.searched.dead_mail = ObsoleteMessages::Refuted { why: reason };
+    full.searched.obsolete_messages = ObsoleteMessages::Refuted { why: reason };
     Ok(full)
 }
 
@@ -192,7 +192,7 @@ pub(super) fn path(
     limits: &Limits,
     observer: &mut dyn Observer,
 ) -> Result<Vec<AnyStep>, String> {
-    if !limits.plain
+    if !limits.reference
         && let Ok(path) = findings::path::<Packed<'_>>(scenario, limits, observer)
     {
         return path;

@@ -335,19 +335,20 @@ impl NodeValues {
 
 /// Returns the number of words in a bit set with a bit for each timing assumption and node.
 pub(super) fn timer_words(scenario: &AnyScenario) -> usize {
-    ((scenario.patience.len() + 2 * usize::from(scenario.has_tcp())) * scenario.nodes).div_ceil(64)
+    ((scenario.timing_assumptions.len() + 2 * usize::from(scenario.has_tcp())) * scenario.nodes)
+        .div_ceil(64)
 }
 
 /// Returns the word and the bit that hold back the timers which need `peer` to be up, or to be down.
 pub(super) fn peer_bit(scenario: &AnyScenario, peer: NodeId, is_up: bool) -> (usize, u64) {
-    timer_bit(scenario.patience.len() + usize::from(is_up), peer, scenario.nodes)
+    timer_bit(scenario.timing_assumptions.len() + usize::from(is_up), peer, scenario.nodes)
 }
 
 /// Adds the timers, at any node, that a local state holds back under the rules of TCP.
 fn block_by_node(scenario: &AnyScenario, (owner, node): (NodeId, &AnyNode), blocked: &mut [u64]) {
     let mut block = |(word, bit): (usize, u64)| blocked[word] |= bit;
     block(peer_bit(scenario, owner, !node.up));
-    for rule in 0..scenario.patience.len() {
+    for rule in 0..scenario.timing_assumptions.len() {
         for me in scenario.node_ids() {
             if scenario.awaits_buffered((rule, me), (owner, &node.state), Buffers::All) {
                 block(timer_bit(rule, me, scenario.nodes));
@@ -369,7 +370,7 @@ fn timers_blocked_by<'a>(
     mailbox: impl Iterator<Item = &'a Envelope<Value>> + Clone,
 ) -> Box<[u64]> {
     let mut blocked_timers = vec![0; timer_words(scenario)];
-    for rule in 0..scenario.patience.len() {
+    for rule in 0..scenario.timing_assumptions.len() {
         for me in scenario.node_ids() {
             let awaits = mailbox.clone().any(|envelope| {
                 let flight = InFlightRef { from: envelope.from, to, message: &envelope.message };

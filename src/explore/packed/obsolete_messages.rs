@@ -21,7 +21,7 @@ use crate::system::untyped::{AnyNode, AnyOccurrence, AnyOutbox, AnyProtocol, Any
 pub(super) fn reason_to_keep(scenario: &AnyScenario) -> Option<&'static str> {
     let reasons = [
         (scenario.links == Links::Fifo, "on FIFO links they delay other messages"),
-        (!scenario.patience.is_empty(), "timers wait for messages in flight"),
+        (!scenario.timing_assumptions.is_empty(), "timers wait for messages in flight"),
         (scenario.has_global_constraint(), "the state constraint reads messages in flight"),
         (scenario.guard_reads_messages(), "clients depend on messages in flight"),
         (scenario.has_invariant(InvariantKind::World), "an invariant reads messages in flight"),

@@ -59,7 +59,7 @@ impl<'a> Packed<'a> {
         if scenario.has_refinement(RefinementKind::State) {
             return Err("a check reads the states of a transition system's steps".to_string());
         }
-        let discards = !limits.full && reason_to_keep(scenario).is_none();
+        let discards = !limits.keep_obsolete && reason_to_keep(scenario).is_none();
         let (mut values, mut tables) = Values::new(scenario, discards);
         let mut findings = Findings::new(scenario);
         let mut starts = Vec::new();
@@ -79,11 +79,11 @@ impl<'a> Packed<'a> {
             findings.record(0, &shown);
             findings.record_initial(state.failures(scenario, LastStep::start(&shown)), &start_step);
             if !within {
-                findings.cut.insert(Bound::Boundary);
+                findings.cut.insert(Bound::Constraint);
                 continue;
             }
             // The tables apply such a constraint only to the node that takes a step.
-            if scenario.boundary.as_ref().is_some_and(|constraint| {
+            if scenario.constraint.as_ref().is_some_and(|constraint| {
                 matches!(constraint.within, ConstraintPredicate::Nodes(_))
             }) && !scenario.includes(&state.world)
             {
@@ -216,7 +216,7 @@ impl<'a> Search<'a> for Packed<'a> {
     fn unaccepted(&self) -> Unaccepted {
         let Packed { scenario, values, core, .. } = self;
         let accept = |unaccepted: &mut Unaccepted, usage: u32| {
-            for (client, &count) in values.usages[usage].0.lanes.iter().enumerate() {
+            for (client, &count) in values.usages[usage].0.scripts.iter().enumerate() {
                 let renamings = values.images.iter().flat_map(|images| images.group.renamings());
                 for client in
                     renamings.map(|renaming| renaming.clients[client].into()).chain([client])
@@ -290,8 +290,10 @@ impl<'a> Search<'a> for Packed<'a> {
                     Symmetry::Found { states: self.core.len(), interchangeable }
                 }
             },
-            dead_mail: match reason_to_keep(self.scenario) {
-                _ if self.limits.full => ObsoleteMessages::Kept { why: "as requested".to_string() },
+            obsolete_messages: match reason_to_keep(self.scenario) {
+                _ if self.limits.keep_obsolete => {
+                    ObsoleteMessages::Kept { why: "as requested".to_string() }
+                }
                 Some(reason) => ObsoleteMessages::Kept { why: reason.to_string() },
                 None => self.core.obsolete_proof.prove(values),
             },

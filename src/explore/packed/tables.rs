@@ -6,7 +6,7 @@
 //! slots seen so far. They contain no protocol values, and expansion reads nothing else. A missing
 //! entry is a [`Miss`], which [`fill`](super::fill) resolves.
 //!
-//! Here, `ledger` is the id of a state's budget usage, and `monitors` the id of its monitors.
+//! Here, `usage` is the id of a state's budget usage, and `monitors` the id of its monitors.
 
 use crate::explore::packed::key::{Layout, Word};
 use crate::explore::packed::misses::{Miss, Misses};
@@ -29,16 +29,16 @@ pub(super) struct Tables {
     pub(super) posts: Vec<(u32, u32)>,
     /// The messages that one step sends to one other node: the receiver, and the batch's id there.
     pub(super) batches: Vec<(u32, u32)>,
-    /// `(ledger, cost) → ledger`, or the bound that forbids the cost.
+    /// `(usage, cost) → usage`, or the bound that forbids the cost.
     pub(super) costs: DenseRows,
-    /// By ledger: whether it records a panic.
+    /// By budget usage: whether it records a panic.
     pub(super) panicked: Vec<bool>,
     /// Whether any panic or any violation of a history invariant has been seen.
     pub(super) any_violation: bool,
-    /// By ledger and node: the start and length of the range in `next_inputs` of the inputs that may go to
+    /// By budget usage and node: the start and length of the range in `next_inputs` of the inputs that may go to
     /// that node next.
     pub(super) input_ranges: Vec<(u32, u32)>,
-    /// By ledger: a bit for each of the first 64 nodes that may receive an input. All bits are set
+    /// By budget usage: a bit for each of the first 64 nodes that may receive an input. All bits are set
     /// if a later node may.
     pub(super) input_nodes: Vec<u64>,
     /// The ids of the inputs that are next in their client scripts.
@@ -53,14 +53,14 @@ pub(super) struct Tables {
     pub(super) guards: Vec<u64>,
     /// The bound on clock skew in ticks, or `None` if there are no clocks.
     pub(super) max_skew: Option<u64>,
-    /// Present if the offered inputs depend on nodes or messages.
+    /// Present if the allowed inputs depend on nodes or messages.
     pub(super) input_guard: Option<InputGuardCache>,
     /// The tables of symmetry reduction, if it is in use.
     pub(super) symmetry: Option<CanonicalForms>,
     pub(super) rules: Rules,
 }
 
-/// The cached results of a scenario's `offered`: 1 for no, and 2 for yes. The key is
+/// The cached results of a scenario's input guard: 1 for no, and 2 for yes. The key is
 /// `(tuple of local states or slots, node and input)`, or
 /// `(local state of the node that the input is about, input)`.
 #[derive(Debug, Default)]
@@ -293,7 +293,7 @@ impl Extra {
     }
 }
 
-/// Added to a bound's number, in place of a ledger, if that bound forbids a cost.
+/// Added to a bound's number, in place of a budget usage, if that bound forbids a cost.
 pub(super) const FORBIDDEN: u32 = u32::MAX - 0xFF;
 
 impl Tables {

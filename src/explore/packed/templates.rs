@@ -147,7 +147,7 @@ pub(super) enum WantsOutcomes {
     Yes,
     /// If it has neither a cost nor a guard.
     IfFree,
-    /// If it has no guard, and this ledger is known to allow its cost.
+    /// If it has no guard, and this budget usage is known to allow its cost.
     IfAllowed(u32),
 }
 
@@ -395,7 +395,7 @@ impl Values<'_> {
             return Class::Exclusive;
         }
         let is_input = matches!(cause, Some(Cause::Input(_)));
-        match (&self.scenario.offered, extra.guard) {
+        match (&self.scenario.input_guard, extra.guard) {
             (Some(InputGuard::Nodes(_) | InputGuard::World(_)), _) if is_input => Class::Exclusive,
             (_, TICK_GUARD) => Class::Tick,
             (_, 0) if self.is_order_dependent(extra.cost) => Class::Observed,
@@ -405,9 +405,9 @@ impl Values<'_> {
     }
 
     /// Returns the sleep bits that an outcome clears in addition to those of its class. This
-    /// matters if an input is offered depending on the node that it is about.
+    /// matters if an input is allowed depending on the node that it is about.
     fn wakes(&self, node_index: usize, cause: u32, before: u32, after: u32) -> u64 {
-        let Some(InputGuard::About(..)) = &self.scenario.offered else {
+        let Some(InputGuard::About(..)) = &self.scenario.input_guard else {
             return 0;
         };
         let subject =
@@ -462,7 +462,7 @@ impl Values<'_> {
     /// Returns the guard of a timer: the timing assumptions that may keep it from firing.
     pub(super) fn timer_guard(&mut self, tables: &mut Tables, me: NodeId, timer: &Value) -> u32 {
         let mut guard = vec![0; tables.timer_words];
-        for rule in 0..self.scenario.patience.len() {
+        for rule in 0..self.scenario.timing_assumptions.len() {
             if self.scenario.rules().is_held_back(rule, timer) {
                 let (word, bit) = timer_bit(rule, me, self.scenario.nodes);
                 guard[word] |= bit;

@@ -138,7 +138,7 @@ pub(super) struct Observation {
 impl<'a> Values<'a> {
     /// Creates empty values and tables. `discards` is whether to discard obsolete messages.
     pub(super) fn new(scenario: &'a AnyScenario, discards: bool) -> (Self, Tables) {
-        let scripts = scenario.lanes.iter().enumerate();
+        let scripts = scenario.scripts.iter().enumerate();
         let inputs = scripts.flat_map(|(client, script)| {
             let client_id = ClientId(client as u8);
             script.inputs.iter().map(move |(to, input)| (client_id, *to, input.clone()))
@@ -170,10 +170,10 @@ impl<'a> Values<'a> {
             nodes: scenario.node_ids().map(|_| NodeTable::default()).collect(),
             timer_words: words,
             max_skew: (!scenario.clocks.of.is_empty()).then_some(scenario.clocks.apart),
-            input_guard: scenario.offered.as_ref().map(|offered| InputGuardCache {
+            input_guard: scenario.input_guard.as_ref().map(|guard| InputGuardCache {
                 reads_messages: scenario.guard_reads_messages(),
                 inputs: values.inputs.len() as u32,
-                subjects: match offered {
+                subjects: match guard {
                     InputGuard::Nodes(_) | InputGuard::World(_) => Vec::new(),
                     InputGuard::About(..) => {
                         let inputs = values.inputs.iter();
@@ -210,7 +210,7 @@ impl<'a> Values<'a> {
     /// Interns a state, and returns its ids: a slot for each node, the budget usage and the
     /// monitors.
     pub(super) fn ids_of(&mut self, tables: &mut Tables, state: &SearchState) -> Vec<u32> {
-        let SearchState { world, ledger: usage, watches: monitors, panicked } = state;
+        let SearchState { world, budget_usage: usage, watches: monitors, panicked } = state;
         let mut ids = Vec::new();
         for (node_index, (node, mailbox)) in world.nodes.iter().zip(&world.mail).enumerate() {
             let node_data = &mut self.nodes[node_index];
@@ -239,7 +239,7 @@ impl<'a> Values<'a> {
         let monitors = &self.monitors[*monitors];
         SearchState {
             world: self.world(slots, with_messages),
-            ledger: Arc::clone(usage),
+            budget_usage: Arc::clone(usage),
             watches: Arc::clone(monitors),
             panicked: panicked.as_ref().map(|(node, panic)| (*node, panic.to_panicked())),
         }
@@ -399,7 +399,7 @@ impl<'a> Values<'a> {
             for me in self.scenario.node_ids() {
                 let open = tables.next_inputs.len();
                 let mut script_first = 0;
-                for (script, sent) in self.scenario.lanes.iter().zip(&usage.lanes) {
+                for (script, sent) in self.scenario.scripts.iter().zip(&usage.scripts) {
                     let next = script_first + usize::from(*sent);
                     script_first += script.inputs.len();
                     if next < script_first && self.inputs[next].1.admits(me) {
@@ -454,7 +454,7 @@ impl<'a> Values<'a> {
         id
     }
 
-    /// Caches whether an input is offered at a node when the nodes are in these slots.
+    /// Caches whether an input is allowed at a node when the nodes are in these slots.
     pub(super) fn fill_input_guard(
         &mut self,
         tables: &mut Tables,
@@ -462,7 +462,7 @@ impl<'a> Values<'a> {
         input: u32,
         slots: &[u32],
     ) -> Result<(), String> {
-        let mut cache = tables.input_guard.take().expect("inputs are offered by a function");
+        let mut cache = tables.input_guard.take().expect("inputs are allowed by a function");
         let locals: Vec<u32> = super::expand::locals(tables, slots).collect();
         let (row, column) = match cache.subjects.get(input as usize) {
             Some(&subject) => (locals[subject as usize], input),
@@ -475,7 +475,7 @@ impl<'a> Values<'a> {
         if cache.results.get(row, column).is_none() {
             let world = self.world(slots, cache.reads_messages);
             let name = "the condition for client requests";
-            let offered = self.evaluate_under_renamings(
+            let is_allowed = self.evaluate_under_renamings(
                 name,
                 &world,
                 slots,
@@ -489,7 +489,7 @@ impl<'a> Values<'a> {
                     self.scenario.guard_allows(world, NodeId::at(to), value)
                 },
             )?;
-            cache.results.put(row, column, 1 + u32::from(offered));
+            cache.results.put(row, column, 1 + u32::from(is_allowed));
         }
         tables.input_guard = Some(cache);
         Ok(())
@@ -546,7 +546,7 @@ pub(super) const fn bound_id(bound: Bound) -> u32 {
         Bound::Drops => 3,
         Bound::Duplicates => 4,
         Bound::Clocks => 5,
-        Bound::Boundary => 6,
+        Bound::Constraint => 6,
         Bound::Depth => 7,
         Bound::Timer(rule) => 8 + rule as u32,
     }
@@ -561,7 +561,7 @@ pub(super) fn bound_from_id(id: usize) -> Bound {
         Bound::Drops,
         Bound::Duplicates,
         Bound::Clocks,
-        Bound::Boundary,
+        Bound::Constraint,
         Bound::Depth,
     ];
     let rule = |id: usize| Bound::Timer(id - single.len());

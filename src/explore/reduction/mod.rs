@@ -100,14 +100,14 @@ pub(super) fn qualify(scenario: &AnyScenario, limits: &Limits) -> Result<(), Str
         (scenario.links == Links::Fifo, "the links are FIFO"),
         (scenario.depth.is_some(), "a depth bound counts every step"),
         (!scenario.waypoints.is_empty(), "the search uses waypoints"),
-        (!scenario.patience.is_empty(), "timers wait for messages in flight"),
+        (!scenario.timing_assumptions.is_empty(), "timers wait for messages in flight"),
         (scenario.has_global_constraint(), "the state constraint reads messages in flight"),
         (scenario.guard_reads_messages(), "clients depend on messages in flight"),
         (!protocol.set_aside().is_empty(), "a known violation could hide another"),
-        (limits.plain, "the reference search takes every step"),
+        (limits.reference, "the reference search takes every step"),
         (limits.coverage, "coverage counts every step"),
         (limits.fingerprint.is_some(), "fingerprints were requested"),
-        (!limits.alike.is_empty(), "symmetry is checked at every step"),
+        (!limits.symmetric.is_empty(), "symmetry is checked at every step"),
         (limits.peers.is_some(), "the search runs on several machines"),
     ];
     if let Some((_, reason)) = obstacles.iter().find(|(applies, _)| *applies) {
@@ -151,6 +151,6 @@ fn reads_several_nodes(scenario: &AnyScenario) -> Option<String> {
     });
     let goal = scenario.goals.iter().find(|goal| matches!(goal.condition, GoalCondition::Nodes(_)));
     let name = invariant.map(|invariant| invariant.name).or(goal.map(|goal| goal.name));
-    let guard = scenario.offered.as_ref().map(|_| "the input guard".to_string());
+    let guard = scenario.input_guard.as_ref().map(|_| "the input guard".to_string());
     name.map(|name| format!("`{name}`")).or(guard)
 }

@@ -106,7 +106,7 @@ fn confirm_violations(
     scenario: &AnyScenario,
     explored: Exploration,
 ) -> Result<Exploration, String> {
-    if matches!(explored.searched.dead_mail, ObsoleteMessages::Refuted { .. }) {
+    if matches!(explored.searched.obsolete_messages, ObsoleteMessages::Refuted { .. }) {
         return Err("Protocol::ignores is wrong if messages are duplicated".to_string());
     }
     if let Some(

@@ -59,9 +59,9 @@ pub(super) fn why_not_used(scenario: &AnyScenario, limits: &Limits) -> String {
 /// Returns the option that asks for another search, if any.
 fn other_search(limits: &Limits) -> Option<&'static str> {
     first_cause([
-        (limits.plain, "the reference search"),
+        (limits.reference, "the reference search"),
         (limits.needs_packed_search(), "checkpoints or several machines"),
-        (!limits.alike.is_empty(), "declared symmetry"),
+        (!limits.symmetric.is_empty(), "declared symmetry"),
     ])
 }
 
@@ -218,7 +218,7 @@ impl<'a> Search<'a> for TransitionSearch<'a> {
         if self.findings.is_done(self.limits) {
             return Ok(SearchEnd::Found);
         }
-        let is_bounded = self.has_cut_step || self.findings.cut.contains(&Bound::Boundary);
+        let is_bounded = self.has_cut_step || self.findings.cut.contains(&Bound::Constraint);
         let extent = if is_bounded { GraphExtent::Bounded } else { GraphExtent::Whole };
         self.check_liveness(extent, observer)?;
         Ok(SearchEnd::Exhausted)
@@ -343,7 +343,7 @@ impl TransitionSearch<'_> {
             findings.cut.insert(Bound::Depth);
         }
         if chunk.is_cut_by_constraint {
-            findings.cut.insert(Bound::Boundary);
+            findings.cut.insert(Bound::Constraint);
         }
         self.has_cut_step |= chunk.has_cut_step;
         self.parents.extend(chunk.new.iter().map(|state| state.parent));
@@ -557,7 +557,7 @@ impl TransitionSearch<'_> {
             self.record_violation(violation, parent)?;
         }
         if !self.scenario.includes(&self.worker.current.world) {
-            self.findings.cut.insert(Bound::Boundary);
+            self.findings.cut.insert(Bound::Constraint);
             self.worker.leave();
             return Ok(());
         }
@@ -617,7 +617,7 @@ impl TransitionSearch<'_> {
             slots: count,
             locals,
             mails: ValueSummary::default(),
-            most_letters: 0,
+            most_envelopes: 0,
         };
         Coverage { nodes: vec![node], ..Coverage::default() }
     }

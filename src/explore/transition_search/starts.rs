@@ -21,7 +21,7 @@ impl TransitionSearch<'_> {
             self.visit_starts(false)?;
             self.outside = self.starts;
         } else if has_excluded {
-            self.findings.cut.insert(Bound::Boundary);
+            self.findings.cut.insert(Bound::Constraint);
         }
         Ok(())
     }

@@ -120,7 +120,7 @@ impl Clients {
             next.into_iter().take(MAX_ALTERNATIVES).for_each(|request| add(id, request, false));
         }
         if self.simulated.is_empty() && self.follow_scripts {
-            for id in (0..=u8::MAX).map(ClientId).take(scenario.lanes.len()) {
+            for id in (0..=u8::MAX).map(ClientId).take(scenario.scripts.len()) {
                 if let Some(request) = scripted(scenario, state, id) {
                     add(id, request.clone(), false);
                 }
@@ -143,5 +143,5 @@ fn scripted<'a>(
     state: &SearchState,
     client: ClientId,
 ) -> Option<&'a (To, Value)> {
-    scenario.next_input(client, *state.ledger.lanes.get(usize::from(client.0))?)
+    scenario.next_input(client, *state.budget_usage.scripts.get(usize::from(client.0))?)
 }

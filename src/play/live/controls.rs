@@ -212,7 +212,7 @@ impl Controls<'_> {
         if leaves_enough_nodes(self.scenario, &Vec::from_iter(faults)) {
             return Ok(Effect::Conditions(conditions));
         }
-        let min = self.scenario.storm.keeps.of(self.scenario.nodes as u8);
+        let min = self.scenario.simulation.keeps.of(self.scenario.nodes as u8);
         let claim = format!("{} can always run and communicate", pluralize(min, "node"));
         Err(assumes(&claim))
     }

@@ -259,7 +259,8 @@ impl LiveRun {
 
     fn assumptions(&self) -> Vec<String> {
         let scenario = &self.play.scenario;
-        let timing = scenario.patience.iter().map(|assumption| assumption.sentence.to_string());
+        let timing =
+            scenario.timing_assumptions.iter().map(|assumption| assumption.sentence.to_string());
         scenario.protocol.assumes().into_iter().chain(timing).collect()
     }
 

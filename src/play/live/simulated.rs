@@ -81,7 +81,7 @@ fn changes(scenario: &AnyScenario, plan: &Plan, run: &WatchedRun) -> Vec<Change>
     };
     let is_generated = scenario.generates_requests();
     let has_clients =
-        if is_generated { plan.workload.clients > 0 } else { !scenario.lanes.is_empty() };
+        if is_generated { plan.workload.clients > 0 } else { !scenario.scripts.is_empty() };
 
     let mut changes = Vec::new();
     let mut before = Conditions::default();

@@ -143,7 +143,7 @@ pub fn hosted_documents<H: DocumentHost>(
         Scenario::new(name, PhantomData, edits.len()).invariant(convergence).goal(in_step);
 
     // A document keeps all its edits, so repeating them would make runs slow.
-    scenario.storm = scenario.storm.repeats(false);
+    scenario.simulation = scenario.simulation.repeats(false);
     for (node, edits) in scenario.node_ids().zip(edits) {
         scenario = scenario.client(edits.iter().map(|edit| (To::Node(node), edit.clone())));
     }

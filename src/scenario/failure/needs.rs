@@ -56,7 +56,7 @@ impl SimulationSetting {
     /// Returns the setting in which the clients of `scenario` repeat their scripts or do not.
     pub(crate) fn overriding<P: Protocol>(scenario: &Scenario<P>, repeats: bool) -> Self {
         match repeats {
-            _ if scenario.lanes.is_empty() || scenario.repeats() == repeats => Self::AsDeclared,
+            _ if scenario.scripts.is_empty() || scenario.repeats() == repeats => Self::AsDeclared,
             true => Self::InputsRepeat,
             false => Self::InputsOnce,
         }
@@ -74,7 +74,7 @@ impl SimulationSetting {
     /// Returns the scenario whose simulated clients follow this setting.
     pub(crate) fn applied_to<P: Protocol>(self, scenario: &Scenario<P>) -> Scenario<P> {
         let mut scenario = scenario.clone();
-        scenario.storm.repeats = self.repeats().or(scenario.storm.repeats);
+        scenario.simulation.repeats = self.repeats().or(scenario.simulation.repeats);
         scenario
     }
 }

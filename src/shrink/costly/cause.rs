@@ -165,7 +165,7 @@ impl Simulator {
     /// Returns an attempt that simulates up to `limit` steps.
     pub(super) fn attempt(&self, origin: Origin, limit: usize) -> Attempt<FailedRun> {
         let Simulator { mut scenario, target, max_len } = self.clone();
-        scenario.storm.steps = limit as u64;
+        scenario.simulation.steps = limit as u64;
         Box::new(move || {
             let streams = (origin.seed, origin.run);
             let (outcome, trace) =

@@ -123,7 +123,7 @@ fn limit_steps<F>(shrinker: &mut Shrinker<'_, F>, length: usize, budget: TimedSh
 pub(crate) fn later_within_budget(run: &Rerun, scenario: &AnyScenario, goal: &str) -> StallKind {
     let mut scenario = scenario.clone();
     if let Some(budget) = scenario.profile().timed_shrinking {
-        scenario.storm.steps = scenario.storm.steps.min(run.steps + budget.steps);
+        scenario.simulation.steps = scenario.simulation.steps.min(run.steps + budget.steps);
     }
     run.later(&scenario, goal)
 }

@@ -124,7 +124,7 @@ fn judge_stall(shrinker: &Shrinker<'_, Rerun>, best: &Plan) -> Judge<Rerun> {
     let tiny = |plan: &Plan| plan.faults.iter().filter(|timed| timed.lasts < MIN_DURATION).count();
     let (max_tiny, best, target) = (tiny(best), shrinker.failing.clone(), shrinker.kind.clone());
     let mut scenario = shrinker.scenario.clone();
-    scenario.storm.steps = scenario.storm.steps.min(MAX_GROWTH * (best.steps + 1));
+    scenario.simulation.steps = scenario.simulation.steps.min(MAX_GROWTH * (best.steps + 1));
     Box::new(move |Origin { plan, run, .. }| {
         if tiny(&plan) > max_tiny || plan.validate_for(&scenario).is_err() {
             return None;

@@ -254,7 +254,7 @@ impl<'a> EditedReplay<'a> {
         self.state.world.blocking_assumption(scenario, node, timer)?;
         let is_lost = count_drops(&self.original.steps) > 0 && one_in(self.stream, 3);
         let blocks = |flight: &InFlightRef<'_, _>| {
-            (0..scenario.patience.len()).any(|rule| {
+            (0..scenario.timing_assumptions.len()).any(|rule| {
                 scenario.rules().is_held_back(rule, timer)
                     && scenario.rules().awaits(rule, node, flight)
             })

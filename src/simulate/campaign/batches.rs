@@ -209,10 +209,11 @@ impl CampaignTotals {
                 ));
             }
         }
-        if let Some(constraint) = scenario.boundary.as_ref().filter(|_| results.at_boundary > 0) {
+        if let Some(constraint) = scenario.constraint.as_ref().filter(|_| results.at_constraint > 0)
+        {
             add_note(format!(
                 "{} of {} ended at the state constraint: {}",
-                results.at_boundary,
+                results.at_constraint,
                 words::pluralize(results.runs, "run"),
                 constraint.sentence
             ));

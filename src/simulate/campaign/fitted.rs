@@ -64,7 +64,7 @@ impl Fitted {
     /// Returns the notes on a result without a violation.
     pub(crate) fn notes(&self, scenario: &AnyScenario) -> Vec<Note> {
         let faults =
-            self.fault_phase.filter(|time| self.is_scaled || *time > scenario.storm.stormy);
+            self.fault_phase.filter(|time| self.is_scaled || *time > scenario.simulation.stormy);
         let cause = match scenario.profile().is_service {
             true => "some simulated runs have idle gaps",
             false => "simulated runs are fitted to the timers",
@@ -73,7 +73,7 @@ impl Fitted {
             Note::Other(format!("{cause}: the longest fault phase was {}", in_words(time)))
         });
         let slowest =
-            self.slowest_recovery.zip(scenario.storm.progress.as_ref()).map(|(time, goal)| {
+            self.slowest_recovery.zip(scenario.simulation.progress.as_ref()).map(|(time, goal)| {
                 let time = in_words(Span::millis(time.as_micros().div_ceil(1_000)));
                 let deadline = match goal.deadline {
                     Some(deadline) => format!("a deadline of {deadline}"),
@@ -91,10 +91,10 @@ impl Fitted {
 
     /// Returns those notes that say what the runs have not reached.
     pub(super) fn untested(&self, scenario: &AnyScenario) -> Vec<Note> {
-        let requested = scenario.storm.stormy;
+        let requested = scenario.simulation.stormy;
         let longest = self.fault_phase.filter(|time| self.is_shortened && *time < requested);
         let shortened = longest.map(|longest| {
-            let limit = match scenario.boundary {
+            let limit = match scenario.constraint {
                 Some(_) => "the step limit and the state constraint",
                 None => "the step limit",
             };
@@ -106,7 +106,7 @@ impl Fitted {
         let note =
             if scenario.profile().is_service { Note::UnendedSleeps } else { Note::UnfiredTimers };
         let excused =
-            scenario.storm.progress.as_ref().filter(|_| self.excused_runs > 0).map(|goal| {
+            scenario.simulation.progress.as_ref().filter(|_| self.excused_runs > 0).map(|goal| {
                 let runs = pluralize(self.excused_runs, "run");
                 Note::Other(format!(
                     "`{}` was not tested in {runs}: no request was left",

@@ -189,7 +189,7 @@ pub struct Simulation<P: Protocol = AnyProtocol> {
     /// The number of runs truncated at the step limit.
     pub cut_short: u64,
     /// The number of runs that ended at the scenario's state constraint.
-    pub at_boundary: u64,
+    pub at_constraint: u64,
     /// How often the system was quiescent: no message was in flight to a live node.
     pub quiet: u64,
     /// Whether the system was ever quiescent after a delivery.
@@ -298,7 +298,7 @@ pub(crate) fn simulate(
     let mut runner = Runner::new(scenario, campaign, sampler)?;
     runner.known.splice(..0, known);
     runner.prepared.ends_storms = campaign.from.is_none();
-    runner.prepared.max_steps = scenario.storm.steps.min(max_steps.unwrap_or(u64::MAX));
+    runner.prepared.max_steps = scenario.simulation.steps.min(max_steps.unwrap_or(u64::MAX));
     let mut totals = CampaignTotals::new(scenario, campaign);
     let mut kinds = FailureKinds::new(scenario, campaign.keeps);
     let mut stopped = None;
@@ -367,7 +367,7 @@ impl Simulation {
             self.untested.extend(to_strings(&self.fitted.untested(scenario)));
             self.notes.extend(self.fitted.notes(scenario));
         } else if let (Some(violation), Some(goal)) =
-            (&self.evidence.violation, &scenario.storm.progress)
+            (&self.evidence.violation, &scenario.simulation.progress)
             && violation.invariant == goal.name
         {
             self.notes.extend(self.fitted.changing_stall());
@@ -414,7 +414,7 @@ fn report_legacy_campaign(
         ));
     }
     let mut legacy = scenario.clone();
-    legacy.storm.named = true;
+    legacy.simulation.named = true;
     simulate(&legacy, campaign, Sampler::Timed, Extras::default(), observer)
 }
 
@@ -476,7 +476,7 @@ impl CampaignTotals {
         results.failures += u64::from(outcome.failure.is_some());
         results.cut_short += u64::from(outcome.cut_short);
         results.recovery_undecided += u64::from(outcome.recovery_undecided);
-        results.at_boundary += u64::from(outcome.at_boundary);
+        results.at_constraint += u64::from(outcome.at_constraint);
         results.quiet += outcome.quiet;
         results.came_to_rest |= outcome.came_to_rest;
         results.unmoved.retain(|monitor| outcome.unmoved.contains(monitor));
@@ -547,7 +547,8 @@ impl CampaignTotals {
             );
         }
         let only = campaign.only.as_deref();
-        let checks_progress = scenario.storm.progress.iter().any(|goal| campaign.checks(goal.name));
+        let checks_progress =
+            scenario.simulation.progress.iter().any(|goal| campaign.checks(goal.name));
         missing.extend(self.unaccepted.unreached_by_runs(scenario, only));
         if results.runs == 0 {
             missing.push("a single run".to_string());
@@ -556,7 +557,7 @@ impl CampaignTotals {
         }
         let mut omitted: Vec<Omission> = stopped.map(Omission::Stopped).into_iter().collect();
         if results.cut_short > 0 {
-            let steps = scenario.storm.steps;
+            let steps = scenario.simulation.steps;
             omitted.push(Omission::TruncatedRuns { runs: results.cut_short, steps });
         }
         if self.has_only_known(campaign.first) {
@@ -572,23 +573,23 @@ impl CampaignTotals {
         };
         omitted.extend(scenario.impossible_cuts(only, &down));
         omitted.extend(self.counts.omission(&campaign.plans));
-        if let Some(goal) = &scenario.storm.progress
+        if let Some(goal) = &scenario.simulation.progress
             && checks_progress
-            && results.at_boundary > 0
+            && results.at_constraint > 0
         {
             let goal = goal.name.to_string();
-            omitted.push(Omission::ConstrainedRuns { runs: results.at_boundary, goal });
+            omitted.push(Omission::ConstrainedRuns { runs: results.at_constraint, goal });
         }
         // Files of earlier releases do not count these runs as undecided.
         let unchecked =
             results.runs.saturating_sub(results.failures).saturating_sub(results.asked_to_settle);
-        if results.cut_short + results.at_boundary == 0
+        if results.cut_short + results.at_constraint == 0
             && RecoveryCheck::new(scenario, campaign.only.as_deref()) == RecoveryCheck::Due
             && let Some(omission) = unconverged(scenario, unchecked)
         {
             omitted.push(omission);
         } else if results.recovery_undecided > 0 {
-            let is_constrained = results.at_boundary > 0;
+            let is_constrained = results.at_constraint > 0;
             let recovers = scenario.invariants.iter().filter(|invariant| {
                 invariant.kind() == InvariantKind::Recovers
                     || invariant.kind() == InvariantKind::Converges
@@ -630,7 +631,7 @@ pub(crate) fn sampled_properties(scenario: &AnyScenario) -> Vec<&'static str> {
 
 /// Returns what a simulation has not reached if no request was left for its progress goal in any run.
 pub(crate) fn untested_progress(scenario: &AnyScenario) -> Option<String> {
-    let name = scenario.storm.progress.as_ref()?.name;
+    let name = scenario.simulation.progress.as_ref()?.name;
     Some(format!("a request after faults stop, which `{name}` needs; give the clients more"))
 }
 
@@ -674,7 +675,7 @@ impl<P: Protocol> Simulation<P> {
             fitted: self.fitted,
             failures: self.failures,
             cut_short: self.cut_short,
-            at_boundary: self.at_boundary,
+            at_constraint: self.at_constraint,
             quiet: self.quiet,
             came_to_rest: self.came_to_rest,
             unmoved: self.unmoved,

@@ -40,7 +40,7 @@ impl RoundSource {
     pub(crate) fn new(scenario: &AnyScenario, seed: u64, max_steps: u64) -> RoundSource {
         // The scales decide only which runs are tried, so they may depend on that limit.
         let mut limited = scenario.clone();
-        limited.storm.steps = max_steps.min(scenario.storm.steps);
+        limited.simulation.steps = max_steps.min(scenario.simulation.steps);
         let fit = Fit::of(&limited, &PlanStrategy::of(&limited), Revision::CURRENT);
         let fitted =
             FittedStrategies::new(scenario, &PlanStrategy::of(scenario), &fit, Revision::CURRENT);

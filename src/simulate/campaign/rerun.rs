@@ -55,7 +55,7 @@ impl StallKind {
     fn of(outcome: RunOutcome, goal: &str) -> StallKind {
         match outcome.failure {
             Some(found) if found.invariant == goal => StallKind::Stuck,
-            None if !outcome.cut_short && !outcome.at_boundary => StallKind::Slow,
+            None if !outcome.cut_short && !outcome.at_constraint => StallKind::Slow,
             Some(_) | None => StallKind::Unknown,
         }
     }
@@ -102,7 +102,7 @@ impl Rerun {
 
         // Even ten times a short deadline may end before the protocol's timer.
         let mut patient = scenario.clone();
-        let deadline = patient.storm.progress.as_mut().and_then(|goal| goal.deadline.take());
+        let deadline = patient.simulation.progress.as_mut().and_then(|goal| goal.deadline.take());
         if later == StallKind::Stuck && deadline.is_some() && patient.waits_for_slow_runs() {
             let prepared = PreparedScenario::new(&patient).with_clients_of(scenario);
             return StallKind::of(prepared.run(&self.plan, self.key(), Some(goal)), goal);
@@ -119,12 +119,12 @@ impl Rerun {
         let timeout = match stall {
             Some(stall) if stall.is_stuck() => return StallKind::Stuck,
             Some(stall) => stall.missed.timeout,
-            None => scenario.storm.progress_timeout(),
+            None => scenario.simulation.progress_timeout(),
         };
 
         let mut extended = scenario.clone();
-        extended.storm.progress =
-            extended.storm.progress.map(|goal| goal.within(timeout * TIMEOUT_FACTOR));
+        extended.simulation.progress =
+            extended.simulation.progress.map(|goal| goal.within(timeout * TIMEOUT_FACTOR));
         StallKind::of(run(&extended).outcome, goal)
     }
 
@@ -139,9 +139,12 @@ impl Rerun {
             }
             Some(other) => other.text(),
             None if outcome.cut_short => {
-                format!("the run is truncated after {}", pluralize(scenario.storm.steps, "step"))
+                format!(
+                    "the run is truncated after {}",
+                    pluralize(scenario.simulation.steps, "step")
+                )
             }
-            None if outcome.at_boundary => {
+            None if outcome.at_constraint => {
                 "the run ends at the scenario's state constraint".to_string()
             }
             None if self.needs_forbidden_loss(scenario, goal) => {
@@ -186,7 +189,7 @@ impl Rerun {
     /// of requests, or it leaves less time to start than a sampled plan does, and that may be too
     /// little.
     pub(crate) fn is_unfair(&self, scenario: &AnyScenario, simpler: &Plan, goal: &str) -> bool {
-        if self.plan.workload.repeats && !simpler.workload.repeats && !scenario.lanes.is_empty() {
+        if self.plan.workload.repeats && !simpler.workload.repeats && !scenario.scripts.is_empty() {
             return true;
         }
         // These runs wait for that time in any case.
@@ -195,7 +198,7 @@ impl Rerun {
         let is_no_shorter = simpler.stormy >= self.plan.stormy && !waits(&self.plan);
         if waits(simpler)
             || is_no_shorter
-            || simpler.stormy >= shortest_fault_phase(scenario.storm.stormy)
+            || simpler.stormy >= shortest_fault_phase(scenario.simulation.stormy)
         {
             return false;
         }
@@ -212,7 +215,7 @@ impl Rerun {
             return false;
         }
         let outcome = PreparedScenario::new(scenario).run(&self.plan, self.key(), Some(goal));
-        outcome.failure.is_none() && !outcome.cut_short && !outcome.at_boundary
+        outcome.failure.is_none() && !outcome.cut_short && !outcome.at_constraint
     }
 
     /// Tries the plan with other random streams, and returns the first run that misses `goal`.

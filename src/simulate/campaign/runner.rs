@@ -231,7 +231,7 @@ impl<'a> Runner<'a> {
 
         if self.varies {
             let RunResult { outcome, counts, .. } = &mut result;
-            let is_partial = outcome.cut_short || outcome.at_boundary;
+            let is_partial = outcome.cut_short || outcome.at_constraint;
             let length = if is_partial { plan.stormy.min(outcome.lasted) } else { plan.stormy };
             counts.add(Counter::LongestFaultPhase, length.as_micros().max(1));
             let is_short = self.fitted().of(key.id).full_length() > Some(plan.stormy);
@@ -256,7 +256,7 @@ impl<'a> Runner<'a> {
         // A run also depends on the length of its plan, so the shorter one may cost more.
         while let Some(end) = result.stopped_at.take() {
             plan.stop_faults_at(end);
-            if scenario.storm.progress.is_some() {
+            if scenario.simulation.progress.is_some() {
                 plan.drop_slow_links_near(end);
             }
             if checks_liveness(scenario) {
@@ -341,7 +341,7 @@ impl<'a> Runner<'a> {
     /// Returns a new violation in the same step as a known one, since a run reports only the first.
     fn hidden_by(&self, known: &Failure, entry: &Entry, steps: u64) -> Option<Failure> {
         let mut scenario = self.prepared.scenario.clone();
-        scenario.storm.steps = steps;
+        scenario.simulation.steps = steps;
         let mut found = known.clone();
         while self.find_known(&found).is_some() {
             scenario.find_invariant(&found.invariant).filter(|_| self.campaign.only.is_none())?;
@@ -439,7 +439,7 @@ impl RunOutcome {
             asked_to_settle: convergence_checks,
             recovery_undecided,
             cut_short: truncated,
-            at_boundary: at_constraint,
+            at_constraint,
             measures: _,
             digest: _,
         } = added;
@@ -455,6 +455,6 @@ impl RunOutcome {
         self.asked_to_settle = self.asked_to_settle.min(convergence_checks);
         self.recovery_undecided |= recovery_undecided;
         self.cut_short |= truncated;
-        self.at_boundary |= at_constraint;
+        self.at_constraint |= at_constraint;
     }
 }

@@ -131,7 +131,7 @@ impl CampaignState {
             failures,
             cut_short: truncated,
             recovery_undecided,
-            at_boundary: at_constraint,
+            at_constraint,
             quiet,
             came_to_rest: was_quiescent,
             unmoved: idle_monitors,
@@ -153,7 +153,7 @@ impl CampaignState {
         self.failures += failures;
         self.cut_short += truncated;
         self.recovery_undecided += recovery_undecided;
-        self.at_boundary += at_constraint;
+        self.at_constraint += at_constraint;
         self.quiet += quiet;
         self.came_to_rest |= was_quiescent;
         self.unmoved.retain(|monitor| idle_monitors.contains(monitor));

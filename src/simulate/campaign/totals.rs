@@ -43,7 +43,8 @@ pub struct CampaignState {
     pub recovery_undecided: u64,
     /// Runs that ended at the state constraint.
     #[serde(default, skip_serializing_if = "crate::util::is_default")]
-    pub at_boundary: u64,
+    #[serde(rename = "at_boundary")]
+    pub at_constraint: u64,
     /// How often the system was quiescent: no message was in flight to a live node.
     pub quiet: u64,
     /// Whether the system was ever quiescent after a delivery. True if an older file lacks the
@@ -108,7 +109,7 @@ impl CampaignState {
             return Err(format!("its goals are `{saved}`, and the scenario's are `{current}`"));
         }
         let saved = self.measures.counts.len();
-        let current = scenario.storm.counts.len();
+        let current = scenario.simulation.counts.len();
         if saved != current {
             return Err(format!(
                 "it has {}, and the scenario {current}",
@@ -157,13 +158,13 @@ pub(super) enum Resumed {
 /// Returns the first predicate of a simulation that captures a value.
 pub(super) fn capture_in(scenario: &AnyScenario) -> Option<Capture> {
     Capture::find(&scenario.invariants, &scenario.goals)
-        .or_else(|| Capture::find(&[], scenario.storm.progress.as_slice()))
+        .or_else(|| Capture::find(&[], scenario.simulation.progress.as_slice()))
 }
 
 impl CampaignTotals {
     /// Returns the totals before the first run.
     pub(in crate::simulate) fn new(scenario: &AnyScenario, campaign: &Campaign) -> CampaignTotals {
-        let counts = vec![0; scenario.storm.counts.len()];
+        let counts = vec![0; scenario.simulation.counts.len()];
         let results = CampaignState {
             unmoved: UnchangedMonitors::initial(scenario).indices,
             goals: scenario.goals.iter().map(|goal| (goal.name.to_string(), 0)).collect(),
@@ -233,7 +234,7 @@ impl CampaignTotals {
             fitted: Fitted::new(scenario, &counts, timers),
             failures: results.failures,
             cut_short: results.cut_short,
-            at_boundary: results.at_boundary,
+            at_constraint: results.at_constraint,
             quiet: results.quiet,
             came_to_rest: results.came_to_rest,
             goals: goals.map(|(goal, (_, runs))| (goal.name, *runs)).chain(declared).collect(),

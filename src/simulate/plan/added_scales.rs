@@ -61,11 +61,11 @@ impl AddedScale {
 
 /// Returns whether `SimulationConfig::lasts` asks for a longer fault phase than other runs have.
 pub(super) fn has_long_phase(scenario: &AnyScenario, _: &PlanStrategy) -> bool {
-    scenario.storm.stormy > LONGEST_BUSY_PHASE
+    scenario.simulation.stormy > LONGEST_BUSY_PHASE
 }
 
 pub(super) fn for_given_length(pilots: &Pilots<'_>, turns: Every) -> Vec<AddedScale> {
-    vec![AddedScale::of_full_length(Scales::ONE, turns, pilots.scenario.storm.steps / 2)]
+    vec![AddedScale::of_full_length(Scales::ONE, turns, pilots.scenario.simulation.steps / 2)]
 }
 
 pub(super) fn for_idle_gaps(pilots: &Pilots<'_>, turns: Every) -> Vec<AddedScale> {
@@ -121,7 +121,7 @@ pub(super) fn for_counted_timeouts(pilots: &Pilots<'_>, turns: Every) -> Vec<Add
         covered.push(time);
 
         // Slower messages could keep a correct protocol from reaching its progress goal.
-        let latency = if scenario.storm.progress.is_some() { shortest.latency } else { time };
+        let latency = if scenario.simulation.progress.is_some() { shortest.latency } else { time };
         let mut scales = Scales { time, latency };
         let steps = steps_at(scales);
         if steps > max_steps {

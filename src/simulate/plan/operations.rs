@@ -14,10 +14,10 @@ use crate::util::words::pluralize;
 impl<P: Protocol> Scenario<P> {
     /// Returns the space of workloads to sample, if the scenario has operations.
     pub(in crate::simulate) fn workload_space(&self) -> Option<WorkloadSpace> {
-        self.storm.operations.as_ref().map(|operations| WorkloadSpace {
+        self.simulation.operations.as_ref().map(|operations| WorkloadSpace {
             names: operations.names,
             keys: operations.keys,
-            sessions: self.storm.clients,
+            sessions: self.simulation.clients,
             awaits_responses: self.answered().is_some(),
             retries: self.retries(),
         })
@@ -30,7 +30,7 @@ impl Workload {
         &self,
         scenario: &Scenario<P>,
     ) -> Option<String> {
-        let config = &scenario.storm;
+        let config = &scenario.simulation;
         let open = self.arrivals.is_some();
         let retries = self.retries.is_some();
         if !config.generates_requests() && !self.is_plain() {

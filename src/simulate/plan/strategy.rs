@@ -85,7 +85,7 @@ pub struct PlanStrategy {
 impl PlanStrategy {
     /// Returns the strategy for `scenario`.
     pub fn of<P: Protocol>(scenario: &Scenario<P>) -> PlanStrategy {
-        let config = &scenario.storm;
+        let config = &scenario.simulation;
         let nodes = scenario.nodes as u8;
         PlanStrategy {
             nodes,

@@ -122,7 +122,8 @@ impl<P: Protocol> Scenario<P> {
 
     /// Returns whether runs are fitted to the timers.
     pub(in crate::simulate) fn fits_runs(&self) -> bool {
-        let has_defaults = (self.storm.stormy, self.storm.healed) == (DEFAULT_PHASE, DEFAULT_PHASE);
+        let has_defaults =
+            (self.simulation.stormy, self.simulation.healed) == (DEFAULT_PHASE, DEFAULT_PHASE);
         has_defaults && self.has_model_timers()
     }
 
@@ -149,7 +150,7 @@ impl<P: Protocol> Scenario<P> {
 
     /// Returns the number of steps up to which a phase of a run is stretched.
     pub(in crate::simulate) fn stretched_steps(&self) -> u64 {
-        (self.storm.steps / 4).min(MAX_STEPS)
+        (self.simulation.steps / 4).min(MAX_STEPS)
     }
 }
 
@@ -203,7 +204,7 @@ impl Fit {
         }
         let Profile { mut delays, mut steps } = measure(strategy, Delays::default());
         let (fastest, slowest) = (Span::micros(delays.fastest), scenario.slowest(delays));
-        let affordable = AFFORDABLE_STEPS.max(scenario.storm.steps / 4);
+        let affordable = AFFORDABLE_STEPS.max(scenario.simulation.steps / 4);
         if fastest < SLOWEST_AT_LEAST && slowest < SLOWEST_AT_LEAST && steps > MEAN_STEPS {
             let scale = Scale::for_timer(slowest * 4);
             return only(scale, scale);

@@ -145,7 +145,7 @@ impl Plan {
                 return Some((PlanPart::Fault(index), format!("{}: {why}", timed.fault)));
             }
         }
-        let too_many = self.first_excess_fault(scenario.storm.keeps, scenario.nodes as u8);
+        let too_many = self.first_excess_fault(scenario.simulation.keeps, scenario.nodes as u8);
         too_many.map(|(index, why)| (PlanPart::Fault(index), why))
     }
 }
@@ -259,7 +259,7 @@ pub(in crate::simulate) fn max_clients<P: Protocol>(scenario: &Scenario<P>) -> O
 
 /// Returns the kinds of fault that a plan may have: those that the scenario names or samples.
 fn kinds_of<P: Protocol>(scenario: &Scenario<P>) -> FaultKinds {
-    let named = scenario.storm.kinds;
+    let named = scenario.simulation.kinds;
     let sampled = scenario.simulated_faults();
     FaultKinds { wipes: named.wipes || sampled.wipes, power: named.power || sampled.power, ..named }
 }

@@ -103,7 +103,7 @@ impl Run<'_> {
         self.limits.storm_check += STORM_STEPS;
         let (scenario, Tally { steps, delivered, .. }) = (self.scenario, &self.outcome.tally);
         if !scenario.is_model()
-            || scenario.storm.steps != SimulationConfig::<AnyProtocol>::default().steps
+            || scenario.simulation.steps != SimulationConfig::<AnyProtocol>::default().steps
             || steps.saturating_sub(*delivered) > steps / STORM_RATIO / scenario.nodes.pow(2) as u64
         {
             return;
@@ -133,7 +133,7 @@ impl Run<'_> {
 
     /// A progress goal must leave a protocol as much time to start as in any other run.
     fn may_stop_faults(&self) -> bool {
-        let config = &self.scenario.storm;
+        let config = &self.scenario.simulation;
         let warm_up = shortest_fault_phase(config.stormy.min(LONGEST_BUSY_PHASE));
         self.now < self.faults.end.as_micros()
             && (config.progress.is_none() || self.now >= warm_up.as_micros())

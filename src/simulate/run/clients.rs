@@ -24,7 +24,7 @@ const MAX_GENERATED_BURST: u32 = 64;
 /// Returns the maximum mean think time after faults stop.
 pub(super) fn healed_think(scenario: &AnyScenario) -> Span {
     match scenario.has_eager_clients() {
-        true => HEALED_THINK.min(scenario.storm.progress_timeout() / THINKS_PER_DEADLINE),
+        true => HEALED_THINK.min(scenario.simulation.progress_timeout() / THINKS_PER_DEADLINE),
         false => HEALED_THINK,
     }
 }
@@ -48,14 +48,14 @@ pub(super) struct Clients {
 impl Clients {
     pub(super) fn new(prepared: &PreparedScenario<'_>, plan: &Plan, key: RunKey) -> Clients {
         let scenario = prepared.scenario;
-        let config = &scenario.storm;
+        let config = &scenario.simulation;
         let sessions = Sessions::new(config, plan, key.streams());
         let random = RandomClients::new(scenario, plan.workload.clients, key.streams());
         let is_generated = config.generates_requests() || random.is_some();
         let count = match &sessions {
             Some(sessions) => sessions.client_count(),
             None if is_generated => usize::from(plan.workload.clients),
-            None => scenario.lanes.len(),
+            None => scenario.scripts.len(),
         };
         Clients {
             rule: scenario.client_rule(),

@@ -73,7 +73,7 @@ pub(super) struct Deadline {
 
 impl Deadline {
     pub(super) fn new(prepared: &PreparedScenario<'_>, traits: RunTraits) -> Deadline {
-        let config = &prepared.scenario.storm;
+        let config = &prepared.scenario.simulation;
         let warm_up = match traits.warm_up {
             Some(time) if config.progress.is_some() => time,
             _ => Span::ZERO,
@@ -200,7 +200,7 @@ impl Run<'_> {
             self.deadline.length = most.min(length * 2);
             self.deadline.extended_in = Some(self.cluster.world(&[]));
             // This run seems to stall, which is worth more steps than the others get.
-            self.limits.steps = self.scenario.storm.steps;
+            self.limits.steps = self.scenario.simulation.steps;
         }
         extends
     }
@@ -208,7 +208,12 @@ impl Run<'_> {
     /// Saved campaigns with `lasts` or programs continue, and have no such measurement.
     fn measures_recovery(&self) -> bool {
         self.scenario.waits_for_slow_runs()
-            || self.scenario.storm.progress.as_ref().is_some_and(|goal| goal.deadline.is_some())
+            || self
+                .scenario
+                .simulation
+                .progress
+                .as_ref()
+                .is_some_and(|goal| goal.deadline.is_some())
     }
 
     fn is_at_goal(&self) -> bool {

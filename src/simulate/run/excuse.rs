@@ -91,7 +91,7 @@ impl Run<'_> {
 /// Returns whether a run without faults still reaches the progress goal long after its last request.
 #[cold]
 fn goal_recurs(scenario: &AnyScenario) -> Recurrence {
-    let config = &scenario.storm;
+    let config = &scenario.simulation;
     let workload = Workload {
         clients: scenario.random_inputs().map_or(config.clients, |it| it.clients),
         think: Span::millis(10),
@@ -118,7 +118,7 @@ fn goal_recurs(scenario: &AnyScenario) -> Recurrence {
         let has_panicked = outcome.failure.iter().any(|it| Some(it.invariant.as_str()) != only);
         if run.progressed() && run.has_served_all() {
             Recurrence::Recurs
-        } else if outcome.cut_short || outcome.at_boundary || has_panicked {
+        } else if outcome.cut_short || outcome.at_constraint || has_panicked {
             Recurrence::Unknown
         } else {
             Recurrence::NeedsRequests

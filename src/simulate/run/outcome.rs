@@ -39,7 +39,7 @@ pub struct Outcome {
     /// Whether the run was truncated at the step limit.
     pub cut_short: bool,
     /// Whether the run ended because it left the scenario's state constraint.
-    pub at_boundary: bool,
+    pub at_constraint: bool,
     /// Client metrics.
     pub measures: Measures,
     /// A fingerprint of everything that happened, and when.
@@ -60,7 +60,7 @@ pub(crate) struct RunOutcome {
     pub(crate) asked_to_settle: u64,
     pub(crate) recovery_undecided: bool,
     pub(crate) cut_short: bool,
-    pub(crate) at_boundary: bool,
+    pub(crate) at_constraint: bool,
     pub(crate) measures: Measures,
     pub(crate) digest: u64,
 }
@@ -79,7 +79,7 @@ impl From<RunOutcome> for Outcome {
             asked_to_settle: run.asked_to_settle,
             recovery_undecided: run.recovery_undecided,
             cut_short: run.cut_short,
-            at_boundary: run.at_boundary,
+            at_constraint: run.at_constraint,
             measures: run.measures,
             digest: run.digest,
         }
@@ -101,7 +101,7 @@ impl RunOutcome {
             asked_to_settle: 0,
             recovery_undecided: false,
             cut_short: false,
-            at_boundary: false,
+            at_constraint: false,
             measures: Measures::default(),
             digest: 0xcbf2_9ce4_8422_2325,
         }

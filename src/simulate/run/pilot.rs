@@ -84,7 +84,7 @@ impl PreparedScenario<'_> {
         }
         let end = if run.now >= plan.stormy.as_micros() {
             plan.stormy
-        } else if run.output.outside_constraint && self.scenario.storm.progress.is_some() {
+        } else if run.output.outside_constraint && self.scenario.simulation.progress.is_some() {
             // Progress can be judged only within the state constraint.
             whole_millis(run.now / 2)
         } else if steps >= max_steps {

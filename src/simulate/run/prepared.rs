@@ -43,7 +43,7 @@ impl<'a> PreparedScenario<'a> {
         PreparedScenario {
             scenario,
             clusters,
-            max_steps: scenario.storm.steps,
+            max_steps: scenario.simulation.steps,
             allowance: None,
             ends_storms: false,
             rules,
@@ -107,11 +107,11 @@ impl<'a> PreparedScenario<'a> {
     ) -> Option<Journal> {
         let (scenario, skipped) = (self.scenario, result.counts.get(Counter::SkippedTicks).total);
         let may_have_progressed = result.stall.is_some() && !scenario.has_progress_event();
-        let may_have_ended = scenario.boundary.is_some() || may_have_progressed;
+        let may_have_ended = scenario.constraint.is_some() || may_have_progressed;
         if skipped == 0 || result.outcome.failure.is_none() || !may_have_ended {
             return None;
         }
-        if skipped / TICKS_PER_STEP > scenario.storm.steps {
+        if skipped / TICKS_PER_STEP > scenario.simulation.steps {
             (result.outcome.failure, result.stall, result.outcome.cut_short) = (None, None, true);
             return None;
         }
@@ -138,8 +138,8 @@ impl<'a> PreparedScenario<'a> {
         level: RecordLevel,
     ) -> Option<Journal> {
         let steps_outside = match recovery {
-            RecoveryCheck::Due if outcome.at_boundary => 1,
-            RecoveryCheck::BeforeLastTick if outcome.at_boundary => 0,
+            RecoveryCheck::Due if outcome.at_constraint => 1,
+            RecoveryCheck::BeforeLastTick if outcome.at_constraint => 0,
             _ => return None,
         };
 

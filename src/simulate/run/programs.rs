@@ -171,7 +171,7 @@ impl Run<'_> {
             counts.add(Counter::Reached(name), is_reached.into());
         }
         let Some(programs) = &self.programs else { return counts };
-        let has_passed = self.scenario.storm.progress.is_some() && !self.is_over();
+        let has_passed = self.scenario.simulation.progress.is_some() && !self.is_over();
         let is_short = self.progressed() && self.cluster.has_ended_early();
         let servers = self.scenario.profile().servers.unwrap_or_default();
         let outage = self.longest_fault(|fault| {

@@ -42,7 +42,7 @@ impl Run<'_> {
     pub(super) fn check_progress(&mut self) {
         let missed = self.miss_timeout();
         let timeout = missed.timeout;
-        let Some(progress) = &self.scenario.storm.progress else { return };
+        let Some(progress) = &self.scenario.simulation.progress else { return };
         let reason = if self.checks.only.is_some_and(|only| only != progress.name) {
             return;
         } else if self.has_audit() {

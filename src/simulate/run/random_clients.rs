@@ -29,7 +29,7 @@ struct RandomClient {
 impl RandomClients {
     pub(super) fn new(scenario: &AnyScenario, count: u8, streams: (u64, u64)) -> Option<Self> {
         let inputs = scenario.random_inputs()?;
-        let config = &scenario.storm;
+        let config = &scenario.simulation;
         let is_endless = config.progress.is_some() && config.repeats != Some(false);
         let client = |id| RandomClient {
             count: if is_endless { u32::MAX } else { input_count(streams, id, inputs.per_client) },

@@ -219,7 +219,7 @@ impl Run<'_> {
     /// Checks the obligations that are open at the end of a run. Clients may have opened them after
     /// faults stopped, while the run waited for its progress goal.
     pub(super) fn check_responses_at_end(&mut self) {
-        if self.scenario.storm.progress.is_some() && !self.is_over() {
+        if self.scenario.simulation.progress.is_some() && !self.is_over() {
             self.check_recovery_of(|invariant| invariant.has_monitor(), false);
         }
     }
@@ -349,7 +349,8 @@ impl Run<'_> {
 
 /// Returns whether a run checks anything once faults have stopped.
 pub(crate) fn checks_liveness(scenario: &AnyScenario) -> bool {
-    scenario.storm.progress.is_some() || RecoveryCheck::new(scenario, None) == RecoveryCheck::Due
+    scenario.simulation.progress.is_some()
+        || RecoveryCheck::new(scenario, None) == RecoveryCheck::Due
 }
 
 /// Returns the omission if `converges` was neither confirmed nor refuted in `runs` runs.

@@ -70,14 +70,14 @@ pub(crate) fn partitions_lose(scenario: &AnyScenario) -> bool {
 /// in the fault budget, and not only in settings that several scenarios may share.
 fn may_lose(scenario: &AnyScenario) -> bool {
     let notices_loss =
-        !scenario.patience.is_empty() || scenario.has_invariant(InvariantKind::Quiescent);
+        !scenario.timing_assumptions.is_empty() || scenario.has_invariant(InvariantKind::Quiescent);
     scenario.allows_loss()
         && (scenario.faults.drops > 0 || scenario.links == Links::Set || !notices_loss)
 }
 
 /// Returns whether simultaneous faults leave as many nodes available as the scenario assumes.
 pub(crate) fn leaves_enough_nodes(scenario: &AnyScenario, faults: &[Fault]) -> bool {
-    lasting(faults).first_excess_fault(scenario.storm.keeps, scenario.nodes as u8).is_none()
+    lasting(faults).first_excess_fault(scenario.simulation.keeps, scenario.nodes as u8).is_none()
 }
 
 /// Returns a plan whose faults last as long as any can. Unlike permanent ones, they may still heal.
@@ -97,7 +97,7 @@ impl Resumed<'_> {
         let scenario = self.scenario;
         let latency = Span::micros(self.unit.as_micros().div_ceil(10)).min(MAX_LATENCY);
         let workload = Workload {
-            clients: scenario.random_inputs().map_or(scenario.storm.clients, |it| it.clients),
+            clients: scenario.random_inputs().map_or(scenario.simulation.clients, |it| it.clients),
             think: self.unit * THINK_UNITS,
             repeats: scenario.repeats(),
             ..Workload::default()

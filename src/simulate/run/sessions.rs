@@ -220,7 +220,7 @@ impl Run<'_> {
         if self.try_give_up(session) && self.plan.workload.arrivals.is_some() {
             return self.free_session(session);
         }
-        let operations = self.scenario.storm.operations.as_ref();
+        let operations = self.scenario.simulation.operations.as_ref();
         if self.sessions().sessions[session].request.is_none() {
             self.sessions().request(session, operations);
         }

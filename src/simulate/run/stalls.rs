@@ -26,7 +26,7 @@ impl RunRules {
 
     pub(in crate::simulate) fn matter_to(scenario: &AnyScenario) -> bool {
         scenario.waits_for_slow_runs()
-            || scenario.storm.progress.is_some() && !scenario.clocks.of.is_empty()
+            || scenario.simulation.progress.is_some() && !scenario.clocks.of.is_empty()
     }
 }
 

@@ -38,7 +38,7 @@ impl WatchedRun {
 
         let end = match outcome.failure {
             Some(failure) => RunEnd::Violated(failure.to_violation()),
-            None if outcome.cut_short || outcome.at_boundary => RunEnd::CutShort,
+            None if outcome.cut_short || outcome.at_constraint => RunEnd::CutShort,
             None => RunEnd::Finished,
         };
         WatchedRun { steps: journal.steps, times: journal.times, end: Some(end) }

@@ -82,20 +82,20 @@ fn untyped<P: Protocol>(
         bug: scenario.bug.clone(),
         parameters: scenario.parameters.clone(),
         nodes: scenario.nodes,
-        least_nodes: scenario.least_nodes,
+        min_nodes: scenario.min_nodes,
         names: scenario.names.clone(),
         links: scenario.links,
-        lengths_told: scenario.lengths_told,
+        keeps_timer_delays: scenario.keeps_timer_delays,
         timers: map_vec(&scenario.timers, adapter.timer_rule),
-        patience: map_vec(&scenario.patience, |assumption| TimingAssumption {
+        timing_assumptions: map_vec(&scenario.timing_assumptions, |assumption| TimingAssumption {
             sentence: assumption.sentence,
             of: |_| via_rules(),
             awaits: |_, _| via_rules(),
         }),
-        lanes: map_vec(&scenario.lanes, |script| ClientScript {
+        scripts: map_vec(&scenario.scripts, |script| ClientScript {
             inputs: map_vec(&script.inputs, |(to, value)| (*to, input(value))),
         }),
-        offered: scenario.offered.as_ref().map(|offered| match offered {
+        input_guard: scenario.input_guard.as_ref().map(|guard| match guard {
             InputGuard::Nodes(_) => InputGuard::Nodes(|_, _, _| via_rules()),
             InputGuard::About(..) => InputGuard::About(|_| via_rules(), |_, _| via_rules()),
             InputGuard::World(_) => InputGuard::World(|_, _, _| via_rules()),
@@ -107,7 +107,7 @@ fn untyped<P: Protocol>(
         invariants: map_vec(&scenario.invariants, adapter.invariant),
         goals: map_vec(&scenario.goals, adapter.goal),
         depth: scenario.depth,
-        boundary: scenario.boundary.as_ref().map(|constraint| StateConstraint {
+        constraint: scenario.constraint.as_ref().map(|constraint| StateConstraint {
             sentence: constraint.sentence,
             within: match constraint.within {
                 ConstraintPredicate::World(_) => ConstraintPredicate::World(includes),
@@ -119,7 +119,7 @@ fn untyped<P: Protocol>(
             sentence: waypoint.sentence,
             reached: |_, _| via_rules(),
         }),
-        storm: untyped_config(&scenario, adapter),
+        simulation: untyped_config(&scenario, adapter),
         protocol: adapter.wrap(scenario, codec),
     }
 }
@@ -168,7 +168,7 @@ fn untyped_config<P: Protocol>(
     scenario: &Scenario<P>,
     adapter: Adapter<P>,
 ) -> SimulationConfig<AnyProtocol> {
-    let config = &scenario.storm;
+    let config = &scenario.simulation;
     let operations = config.operations.as_ref().map(|operations| Operations {
         names: operations.names,
         keys: operations.keys,

@@ -99,7 +99,7 @@ impl<P: Protocol> ErasedProtocol for Typed<P> {
     }
 
     fn constraint_id(&self) -> Option<FunctionId> {
-        Some(FunctionId::at(match self.scenario.boundary.as_ref()?.within {
+        Some(FunctionId::at(match self.scenario.constraint.as_ref()?.within {
             ConstraintPredicate::World(predicate) => predicate as usize,
             ConstraintPredicate::Nodes(predicate) => predicate as usize,
         }))
@@ -206,12 +206,13 @@ impl<P: Protocol> ErasedProtocol for Typed<P> {
     }
 
     fn request(&self, client: ClientId, number: u32) -> Option<(To, Value)> {
-        let (to, input) = self.scenario.storm.request?(&self.scenario.protocol, client, number)?;
+        let (to, input) =
+            self.scenario.simulation.request?(&self.scenario.protocol, client, number)?;
         Some((to, Value::of(input)))
     }
 
     fn operation(&self, sampled: &SampledOperation) -> Option<(To, Value)> {
-        let request = self.scenario.storm.operations.as_ref()?.request;
+        let request = self.scenario.simulation.operations.as_ref()?.request;
         let (to, input) = request(&self.scenario.protocol, sampled)?;
         Some((to, Value::of(input)))
     }
@@ -472,7 +473,7 @@ impl<P: Protocol> Rules<AnyProtocol> for Typed<P> {
 
     fn guard_allows(&self, outer: &AnyWorld, me: NodeId, input: &Value) -> bool {
         // Convert only what the guard reads.
-        let inner = match self.scenario.offered {
+        let inner = match self.scenario.input_guard {
             Some(InputGuard::About(subject, _)) => {
                 let about = outer.nodes.get(subject(input.as_typed()).index());
                 return about.is_some_and(|about| self.guard_allows_about(input, about));

@@ -24,7 +24,7 @@ use test_support::skipped::Skipped;
 /// Returns the comparable part of a report. With symmetry, another state may represent the same
 /// class, and another trace may lead to the same violation.
 fn comparable(report: ExploreReport, limits: &Limits) -> String {
-    if limits.by_name == Some(0) && !report.counterexamples.is_empty() {
+    if limits.symmetry_from == Some(0) && !report.counterexamples.is_empty() {
         let target = report
             .counterexamples
             .iter()
@@ -52,11 +52,13 @@ fn compare(model: &dyn AnyModel, request: &Request, limits: &Limits, skipped: &S
         skipped.add(format!("{} {}{bug}{depth}", model.name(), request.scenario));
         return false;
     }
-    for by_name in [Some(usize::MAX), Some(0)] {
-        let limits = Limits { by_name, ..limits.clone() };
+    for symmetry_from in [Some(usize::MAX), Some(0)] {
+        let limits = Limits { symmetry_from, ..limits.clone() };
         let symmetry = || search(&limits, &mut NoObserver).searched.symmetry;
-        if by_name != Some(0) || matches!(symmetry(), splitbrain::explore::Symmetry::Found { .. }) {
-            let name = format!("{} {request:?} {by_name:?}", model.name());
+        if symmetry_from != Some(0)
+            || matches!(symmetry(), splitbrain::explore::Symmetry::Found { .. })
+        {
+            let name = format!("{} {request:?} {symmetry_from:?}", model.name());
             assert_same_in_every_mode(&name, report.states, &limits, &|limits, observer| {
                 comparable(search(limits, observer), limits)
             });
@@ -207,7 +209,7 @@ fn a_checkpoint_that_does_not_fit_in_memory_is_not_loaded() {
     let folder = tempfile::tempdir().expect("a folder");
     let search = |bytes| {
         let limits = Limits { bytes, ..checkpoint_in(folder.path()) };
-        let limits = Limits { by_name: Some(usize::MAX), ..limits };
+        let limits = Limits { symmetry_from: Some(usize::MAX), ..limits };
         run_search(&counting(8), &limits)
     };
     assert!(search(None).exhausted);
@@ -237,8 +239,8 @@ fn the_checkpoint_of_another_search_is_refused() {
     let pin_up_to = |key: &str, error: String| pin(error.split_once(key).expect(&error).0);
     pin_up_to("settings of the scenario: ", refused(&counting(3), &limits));
     pin(&refused(&Scenario { depth: Some(2), ..scenario.clone() }, &limits));
-    pin(&refused(&scenario, &Limits { full: true, ..limits.clone() }));
-    pin(&refused(&scenario, &Limits { plain: true, ..limits.clone() }));
+    pin(&refused(&scenario, &Limits { keep_obsolete: true, ..limits.clone() }));
+    pin(&refused(&scenario, &Limits { reference: true, ..limits.clone() }));
     STRIDE.store(2, Ordering::Relaxed);
     pin(&refused(&scenario, &limits));
     STRIDE.store(1, Ordering::Relaxed);

@@ -97,7 +97,8 @@ fn all_believe(_: &System, nodes: &Nodes<System>) -> InvariantResult {
 
 /// Explores with both of our searches, and checks that Stateright counts the same.
 fn explored(scenario: &Scenario<System>) -> Exploration<System> {
-    let (plain, packed) = explore_both(scenario, &Limits { full: true, ..Limits::default() });
+    let (plain, packed) =
+        explore_both(scenario, &Limits { keep_obsolete: true, ..Limits::default() });
     if packed.found.is_empty() {
         let counted = oracle::count(scenario.clone()).expect("a valid scenario");
         assert_eq!(counts(&packed), counts(&plain));
@@ -278,7 +279,7 @@ fn honest_nodes_stay_symmetric() {
         Invariant::recovers("all-believe", "All do.", RecoveryConfig::default(), all_believe);
     let scenario = with_byzantine(three(true)).invariant(recovers);
     let symmetric = |nodes: [&str; 2]| {
-        let limits = Limits { alike: nodes.map(String::from).to_vec(), ..Limits::default() };
+        let limits = Limits { symmetric: nodes.map(String::from).to_vec(), ..Limits::default() };
         run_search(&scenario, &limits)
     };
     let honest = symmetric(["n1", "n2"]);

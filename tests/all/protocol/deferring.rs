@@ -91,7 +91,7 @@ fn with_invariant(links: Links, numbers: &[u8]) -> Scenario<InOrder> {
 
 /// Explores with both of our searches, and checks that Stateright counts the same.
 fn explored(scenario: &Scenario<InOrder>) -> Exploration<InOrder> {
-    let limits = Limits { full: true, all_invariants: true, ..Limits::default() };
+    let limits = Limits { keep_obsolete: true, all_invariants: true, ..Limits::default() };
     let (plain, packed) = explore_both(scenario, &limits);
     assert_eq!((packed.states, packed.transitions), (plain.states, plain.transitions));
     assert_eq!(packed.quiet, plain.quiet);
@@ -176,7 +176,7 @@ fn a_deferred_message_is_not_obsolete() {
     assert_eq!(explored(&scenario).states, 6);
     let reduced = run_search(&scenario, &Limits::default());
     assert_eq!(reduced.states, 4);
-    let obsolete = &reduced.searched.dead_mail;
+    let obsolete = &reduced.searched.obsolete_messages;
     assert!(matches!(obsolete, ObsoleteMessages::Forgotten { letters: 1, .. }), "{obsolete:?}");
 }
 
@@ -212,8 +212,8 @@ fn a_run_delivers_a_deferred_message_as_soon_as_it_can_and_a_crash_discards_it()
     };
     let once = |numbers: &[u8]| {
         let mut scenario = scenario(Links::Unordered, numbers);
-        scenario.storm = scenario
-            .storm
+        scenario.simulation = scenario
+            .simulation
             .clients(1, |_, _, serial| (serial == 0).then_some((To::Node(SENDER), ())));
         scenario
     };
@@ -325,7 +325,7 @@ fn a_run_is_not_quiescent_while_a_deferred_message_can_be_delivered() {
     );
     let mut scenario = Scenario::new("gate", Gate, 2).links(Links::Fifo).invariant(all_through);
     let goal = Goal::nodes("through", "All are through.", last);
-    scenario.storm = scenario.storm.lasts(2.s(), 20.s()).progress(goal);
+    scenario.simulation = scenario.simulation.lasts(2.s(), 20.s()).progress(goal);
     let plan = Plan { loss: 500_000, ..fault_free() };
     for seed in 0..20 {
         let (outcome, steps) = record(&scenario, &plan, (seed, 0), None);

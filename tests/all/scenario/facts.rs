@@ -36,7 +36,7 @@ fn each_search_reports_the_limit_that_stopped_it() {
             (Some(2), None, Some(StopReason::StateLimit(2))),
             (None, Some(1), Some(StopReason::MemoryLimit(1))),
         ] {
-            let limits = Limits { plain, states, bytes, ..Limits::default() };
+            let limits = Limits { reference: plain, states, bytes, ..Limits::default() };
             let explored = run_search(&puppets(), &limits);
             let report = ExploreReport::of(&puppets(), &explored, &mut NoObserver);
             assert_eq!(report.facts().stop, stop);

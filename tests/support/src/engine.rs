@@ -26,7 +26,7 @@ pub fn explore_both<P: Protocol>(
     scenario: &Scenario<P>,
     limits: &Limits,
 ) -> (Exploration<P>, Exploration<P>) {
-    let plain = run_search(scenario, &Limits { plain: true, ..limits.clone() });
+    let plain = run_search(scenario, &Limits { reference: true, ..limits.clone() });
     let packed = run_search(scenario, limits);
     assert!(packed.searched.packed, "{:?}", packed.searched);
     assert_eq!(packed.verdict, plain.verdict);

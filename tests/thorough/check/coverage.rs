@@ -139,7 +139,7 @@ fn a_proof_says_that_it_has_tried_one_value_of_a_sample() {
         assert_eq!(checked.facts().notes.len(), 1);
         pin(&notes(&checked));
 
-        let reference = Limits { plain: true, ..Limits::default() };
+        let reference = Limits { reference: true, ..Limits::default() };
         assert_eq!(scenario.explore_using(&reference.into()).facts().notes, checked.facts().notes);
     }
 }

@@ -94,11 +94,12 @@ fn the_recovery_search_and_the_reference_search_obey_the_memory_limit() {
     let counted = recovers(|protocol, nodes| {
         require(nodes[1..].iter().all(|node| node.state == protocol.to), "not yet")
     });
-    let limits = Limits { bytes: Some(4 << 20), by_name: Some(usize::MAX), ..Limits::default() };
+    let limits =
+        Limits { bytes: Some(4 << 20), symmetry_from: Some(usize::MAX), ..Limits::default() };
     let scenario = counters(40, 4).invariant(counted);
     let recovery = scenario.clone().timer("go", |_| true, TimerBound::Times(0));
     pin(&first_clause(&run_search(&recovery, &limits).verdict));
-    let reference = run_search(&scenario, &Limits { plain: true, ..limits });
+    let reference = run_search(&scenario, &Limits { reference: true, ..limits });
     assert_eq!(reference.verdict.exit_code(), 3, "{}", reference.verdict);
     assert_eq!(reference.searched.facts.stop, Some(StopReason::MemoryLimit(4 << 20)));
 }
@@ -173,7 +174,9 @@ fn a_visible_event_that_leaves_the_specification_unchanged_is_not_vacuous() {
     let scenario = counters(2, 2).refines(Anything, events);
     scenario.explore().assert_holds();
     scenario.simulate(5, 1).assert_holds();
-    assert!(run_search(&scenario, &Limits { plain: true, ..Limits::default() }).verdict.holds());
+    assert!(
+        run_search(&scenario, &Limits { reference: true, ..Limits::default() }).verdict.holds()
+    );
 }
 
 #[test]

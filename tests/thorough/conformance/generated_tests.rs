@@ -41,7 +41,7 @@ fn generated_tests_cover_every_arm_and_goal_of_an_exhaustive_search() {
         .filter_map(|arm| Some((normalize(arm.what.strip_prefix("receive ")?), arm.role.clone())));
     let arms: BTreeSet<(String, String)> = arms.collect();
     for name in SCENARIOS {
-        let limits = Limits { coverage: true, full: true, ..Limits::default() };
+        let limits = Limits { coverage: true, keep_obsolete: true, ..Limits::default() };
         let explored = run_search(&raft(name, None), &limits);
         let coverage = explored.coverage.expect("it was asked for");
         for kind in coverage.kinds.iter().filter(|kind| kind.sort == Category::Message) {

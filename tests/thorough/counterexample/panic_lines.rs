@@ -92,7 +92,7 @@ fn either_line_can_be_set_aside_without_the_other() {
 
 #[test]
 fn a_line_is_named_as_the_report_prints_it_and_not_by_a_part() {
-    let only_reads = Scenario { lanes: scenario(false).lanes[..1].to_vec(), ..scenario(false) };
+    let only_reads = Scenario { scripts: scenario(false).scripts[..1].to_vec(), ..scenario(false) };
     let message = panic_message(|| only_reads.explore().assert_holds());
     let printed = message.split_whitespace().find(|word| word.contains("panic_lines.rs:")).unwrap();
     for text in [printed.to_string(), format!("panicked at {printed}")] {

@@ -261,7 +261,7 @@ fn states_beyond_the_constraint_are_checked_but_not_expanded() {
     let bounded = || puppets(1, &[&slow]).constraint("no node keeps more than 1", below_two);
     let explored = explore_all(&bounded().goal(reaches(9)).invariant(keeps_below(2)));
     assert_eq!(explored.states, 2);
-    assert_eq!(explored.cut.into_iter().collect::<Vec<_>>(), [Bound::Boundary]);
+    assert_eq!(explored.cut.into_iter().collect::<Vec<_>>(), [Bound::Constraint]);
     assert_eq!(explored.found.len(), 1, "the first world past it is checked");
     assert_eq!(explored.found[0].reason, "n0 keeps 2", "and the one behind is never seen");
 }
@@ -315,7 +315,7 @@ fn a_search_follows_its_waypoints_and_claims_only_what_comes_after_them() {
     pin(&verdict);
     let slow = with_waypoint(puppets(1, &[&slow]));
     for plain in [false, true] {
-        let limits = Limits { plain, ..Limits::default() };
+        let limits = Limits { reference: plain, ..Limits::default() };
         let path = path_to(&slow, &limits, &mut NoObserver).expect("1 can be kept");
         assert_eq!(path.len(), 1, "{path:?}");
     }
@@ -431,7 +431,7 @@ impl Protocol for Impure {
 #[test]
 fn a_nondeterministic_handler_is_reported_with_both_results() {
     for plain in [false, true] {
-        let limits = Limits { plain, ..Limits::default() };
+        let limits = Limits { reference: plain, ..Limits::default() };
         let explored = run_search(&Scenario::new("impure", Impure, 2), &limits);
         let found = &explored.found[0];
         assert_eq!(found.invariant, DETERMINISTIC);

@@ -156,7 +156,8 @@ fn random_models_have_the_counts_and_verdicts_of_stateright_even_with_incomplete
             }
 
             for (plain, coverage) in [(true, false), (false, true)] {
-                let named = run_search(&scenario, &Limits { plain, coverage, ..limits.clone() });
+                let named =
+                    run_search(&scenario, &Limits { reference: plain, coverage, ..limits.clone() });
                 assert_eq!((&named.levels, named.found.is_empty()), (&ours.levels, expected.0));
             }
         }

@@ -20,7 +20,7 @@ fn verdicts<P: Protocol>(scenario: &Scenario<P>) -> [Verdict; 4] {
         Limits::default(),
         Limits { threads: 2, force_parallel: true, ..Limits::default() },
         Limits { coverage: true, ..Limits::default() },
-        Limits { plain: true, ..Limits::default() },
+        Limits { reference: true, ..Limits::default() },
     ];
     limits.map(|limits| run_search(scenario, &limits).verdict)
 }

@@ -39,8 +39,9 @@ fn both_searches_agree_on_every_scenario_with_and_without_obsolete_messages() {
         let mut compared = 0;
         for info in explored {
             let request = Request { scenario: info.name.to_string(), ..Request::default() };
-            let full = Limits { full: true, states: Some(max_states()), ..Limits::default() };
-            let plain = Limits { plain: true, ..Limits::default() };
+            let full =
+                Limits { keep_obsolete: true, states: Some(max_states()), ..Limits::default() };
+            let plain = Limits { reference: true, ..Limits::default() };
             let name = format!("{} {}", model.name(), info.name);
             let mut packed = report(model, &request, &full);
             if packed.states >= max_states() {
@@ -70,8 +71,8 @@ fn both_searches_find_every_bug_and_as_short_without_obsolete_messages() {
         for bug in sample(model.bugs()) {
             let request = request(bug.explored.0, Some(bug.name));
             let only = Limits { only: Some(bug.invariant.to_string()), ..Limits::default() };
-            let full = Limits { full: true, states: Some(max_states()), ..only.clone() };
-            let plain = Limits { plain: true, ..only.clone() };
+            let full = Limits { keep_obsolete: true, states: Some(max_states()), ..only.clone() };
+            let plain = Limits { reference: true, ..only.clone() };
             let packed = report(model, &request, &full);
             let found = |report: &ExploreReport| {
                 let all = report.counterexamples.iter();
@@ -165,17 +166,18 @@ fn counters(claim: Claim) -> Scenario<Counter> {
 #[test]
 fn a_true_claim_makes_the_space_smaller_and_is_proved() {
     let scenario = counters(Claim::True);
-    let full = Limits { full: true, ..Limits::default() };
+    let full = Limits { keep_obsolete: true, ..Limits::default() };
     let full = run_search(&scenario, &full);
     let reduced = run_search(&scenario, &Limits::default());
     assert!(full.verdict.holds() && reduced.verdict.holds());
     assert!(reduced.states < full.states, "{} and {}", reduced.states, full.states);
-    let ObsoleteMessages::Forgotten { letters: messages, checks } = reduced.searched.dead_mail
+    let ObsoleteMessages::Forgotten { letters: messages, checks } =
+        reduced.searched.obsolete_messages
     else {
-        panic!("{:?}", reduced.searched.dead_mail);
+        panic!("{:?}", reduced.searched.obsolete_messages);
     };
     assert!(messages == 2 && checks > 10, "{messages} messages, {checks} checks");
-    let ObsoleteMessages::Kept { why } = &full.searched.dead_mail else {
+    let ObsoleteMessages::Kept { why } = &full.searched.obsolete_messages else {
         panic!("{:?}", full.searched)
     };
     pin(why);
@@ -185,11 +187,12 @@ fn a_true_claim_makes_the_space_smaller_and_is_proved() {
 fn a_false_claim_is_refuted_with_its_message_and_state() {
     for claim in [Claim::TooMuch, Claim::NotOverRestarts] {
         let explored = run_search(&counters(claim), &Limits::default());
-        let ObsoleteMessages::Refuted { why } = &explored.searched.dead_mail else {
+        let ObsoleteMessages::Refuted { why } = &explored.searched.obsolete_messages else {
             panic!("{claim:?}: {}", explored.verdict);
         };
         pin(why);
-        let full = run_search(&counters(claim), &Limits { full: true, ..Limits::default() });
+        let full =
+            run_search(&counters(claim), &Limits { keep_obsolete: true, ..Limits::default() });
         assert_eq!((explored.states, &explored.verdict), (full.states, &full.verdict));
     }
 }
@@ -203,7 +206,7 @@ fn obsolete_messages_are_kept_if_something_else_reads_them() {
         counters(Claim::True).invariant(quiescent),
     ] {
         let explored = run_search(&scenario, &Limits::default());
-        assert!(matches!(explored.searched.dead_mail, ObsoleteMessages::Kept { .. }));
+        assert!(matches!(explored.searched.obsolete_messages, ObsoleteMessages::Kept { .. }));
         assert!(explored.verdict.holds(), "{}", explored.verdict);
     }
 }
@@ -283,7 +286,7 @@ fn a_wide_state_gets_a_wide_key_and_the_same_result() {
         assert_eq!(explored.searched.fallback, None, "{nodes} nodes");
         let key_bits = explored.searched.key_bits;
         assert!(bits.contains(&key_bits), "{nodes} nodes: {key_bits} bits");
-        let plain = Limits { plain: true, ..limits };
+        let plain = Limits { reference: true, ..limits };
         let plain = run_search(&many(nodes, sends), &plain);
         assert_eq!(describe(&explored), describe(&plain), "{nodes} nodes");
     }
@@ -318,7 +321,7 @@ fn a_state_too_wide_for_any_key_falls_back_to_the_plain_search_and_reports_it() 
     let limits = Limits { states: Some(4_000), ..Limits::default() };
     let explored = run_search(&scenario, &limits);
     pin(&explored.searched.fallback.clone().expect("the plain search stood in"));
-    let plain = Limits { plain: true, ..limits };
+    let plain = Limits { reference: true, ..limits };
     let plain = run_search(&scenario, &plain);
     assert_eq!((explored.states, &explored.verdict), (plain.states, &plain.verdict));
 }
@@ -361,7 +364,7 @@ fn keys_no_wider_than_fingerprints_stay_exact_and_the_plain_search_uses_none() {
     let explored = run_search(&scenario, &limits);
     assert_eq!(explored.searched.fingerprint, None);
     pin(&explored.verdict);
-    let plain = Limits { plain: true, ..limits };
+    let plain = Limits { reference: true, ..limits };
     pin(&explore(&scenario, &plain, &mut NoObserver).expect_err("both at once"));
 }
 
@@ -407,7 +410,7 @@ fn a_single_node_is_checked_again_once_it_is_quiescent() {
         }),
     );
     let packed = run_search(&scenario, &Limits::default());
-    let plain = Limits { plain: true, ..Limits::default() };
+    let plain = Limits { reference: true, ..Limits::default() };
     let plain = run_search(&scenario, &plain);
     assert!(matches!(plain.verdict, Verdict::Violated { .. }), "{}", plain.verdict);
     assert_eq!((packed.states, &packed.verdict), (plain.states, &plain.verdict));

@@ -188,9 +188,9 @@ fn implementations() -> impl Strategy<Value = Scenario<Table>> {
         if !reducible {
             return scenario;
         }
-        scenario.boundary = None;
+        scenario.constraint = None;
         scenario.faults.wipes = 0;
-        scenario.patience.clear();
+        scenario.timing_assumptions.clear();
         if symmetric {
             scenario.protocol = make_symmetric(scenario.protocol, scenario.nodes, None);
             scenario.timers.remove(1);
@@ -214,12 +214,12 @@ fn searches_agree(
     let folder = tempfile::tempdir().expect("a folder");
     let spill = Some(folder.path().to_path_buf());
     for limits in [
-        Limits { by_name: Some(0), ..Limits::default() },
-        Limits { plain: true, ..Limits::default() },
+        Limits { symmetry_from: Some(0), ..Limits::default() },
+        Limits { reference: true, ..Limits::default() },
         Limits { spill, in_memory: Some(8), ..Limits::default() },
     ] {
         let explored = explored(scenario, &limits);
-        prop_assert_eq!(explored.searched.packed, !limits.plain, "{:?}", explored.searched);
+        prop_assert_eq!(explored.searched.packed, !limits.reference, "{:?}", explored.searched);
         let found = explored.found.iter().find(|found| found.invariant == NAME);
         let steps = found.map(|found| found.trace.len() - start_steps(&found.trace));
         prop_assert_eq!(steps, length, "{:?}: {}", limits, explored.verdict);
@@ -320,7 +320,7 @@ proptest! {
         reads in reads(),
         (run, pick) in (0..1_000_u64, any::<usize>()),
     ) {
-        (scenario.storm.steps, scenario.boundary) = (40, None);
+        (scenario.simulation.steps, scenario.constraint) = (40, None);
         let plan = plan_of(&scenario, 1, run);
         let (outcome, trace) = record(&scenario, &plan, (1, run), None);
         if outcome.violation.is_some() {

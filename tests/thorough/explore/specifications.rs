@@ -68,7 +68,8 @@ fn a_panic_in_a_guard_does_not_hide_the_invariant_that_it_relies_on() {
     for (first, steps) in [(&[0][..], 2), (&[3], 0), (&[0, 3], 1)] {
         let scenario = overrun(first, |_, index| *index < 3);
         for (plain, coverage) in [(false, false), (true, false), (false, true)] {
-            let limits = Limits { plain, coverage, all_invariants: true, ..Limits::default() };
+            let limits =
+                Limits { reference: plain, coverage, all_invariants: true, ..Limits::default() };
             let found = run_search(&scenario, &limits).found;
             assert_eq!(violations(&found), [("in-range", steps), ("no-panic", steps)]);
         }

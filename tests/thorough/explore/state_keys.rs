@@ -191,7 +191,7 @@ fn compare_safety<const COMPACT: bool>(seed: u64) -> Vec<String> {
     for name in ["no-deadlock", "low", "slow"] {
         let mut alone = scenario.clone();
         alone.invariants.retain(|invariant| invariant.name == name);
-        let reference = run_search(&alone, &Limits { plain: true, ..Limits::default() });
+        let reference = run_search(&alone, &Limits { reference: true, ..Limits::default() });
         let found = violations(&keyed.found).into_iter().filter(|found| found.0 == name);
         assert!(found.eq(violations(&reference.found)), "seed {seed}: {name}");
     }

@@ -26,7 +26,7 @@ fn max_states() -> usize {
 
 /// Enables symmetry reduction for searches of any size.
 fn with_symmetry() -> Limits {
-    Limits { by_name: Some(0), ..Limits::default() }
+    Limits { symmetry_from: Some(0), ..Limits::default() }
 }
 
 /// Returns all counts of a report.
@@ -44,10 +44,10 @@ fn both_searches(
 ) -> Result<[ExploreReport; 2], &'static str> {
     let if_exhausted =
         |report: ExploreReport| report.exhausted.then_some(report).ok_or("too large");
-    let limits = Limits { full, ..with_symmetry() };
+    let limits = Limits { keep_obsolete: full, ..with_symmetry() };
     let up_to =
         |states| model.explore(request, &limits, &mut StateLimit(states)).expect("it is listed");
-    let limited = Limits { states: Some(max_states()), full, ..Limits::default() };
+    let limited = Limits { states: Some(max_states()), keep_obsolete: full, ..Limits::default() };
     let unreduced = || if_exhausted(explore_model(model, request, &limited));
     // Run first the search that reaches its limit sooner: the one without symmetry if the limit is
     // small.
@@ -328,7 +328,7 @@ fn fewer_calls(mut scenario: Scenario<Calls>) -> Scenario<Calls> {
 /// Asserts that symmetry reduction does not change the result, and returns the reduced search.
 fn explore_and_compare(name: &str, scenario: &Scenario<Calls>) -> Exploration<Calls> {
     let explored = |limits| run_search(scenario, &limits);
-    let unreduced = explored(Limits { by_name: Some(usize::MAX), ..Limits::default() });
+    let unreduced = explored(Limits { symmetry_from: Some(usize::MAX), ..Limits::default() });
     let found = explored(with_symmetry());
     let report = |explored: &Exploration<Calls>| {
         let found = explored.found.iter();
@@ -353,15 +353,15 @@ fn asymmetry_is_detected() {
         panic!("{:?}", found.searched.symmetry)
     };
     assert_eq!(*nodes, [["n0", "n1", "n2"]]);
-    let declared = Limits { alike: all_three(), ..Limits::default() };
+    let declared = Limits { symmetric: all_three(), ..Limits::default() };
     assert!(run_search(&plain, &declared).verdict.holds());
-    let unchecked = Limits { plain: true, ..declared };
+    let unchecked = Limits { reference: true, ..declared };
     let unchecked = run_search(&plain, &unchecked).verdict;
     assert_eq!(unchecked.exit_code(), 3, "{unchecked}");
     for names in [&["n0", "n7"][..], &["n1"]] {
         let declared = names.iter().map(|name| name.to_string()).collect();
         let refused =
-            explore(&plain, &Limits { alike: declared, ..Limits::default() }, &mut NoObserver);
+            explore(&plain, &Limits { symmetric: declared, ..Limits::default() }, &mut NoObserver);
         pin(&refused.expect_err("it is invalid"));
     }
     assert!(states * 5 < found.states, "{states} of {}", found.states);
@@ -437,7 +437,7 @@ fn asymmetry_is_detected() {
         ("recovery names n0", fewer_calls(plain).invariant(recovers), false),
     ] {
         let explored = explore_and_compare(name, &scenario);
-        let limits = Limits { alike: all_three(), ..Limits::default() };
+        let limits = Limits { symmetric: all_three(), ..Limits::default() };
         let declared = run_search(&scenario, &limits);
         // Unless the nodes differ, the scenario or `ignores` names a node.
         match declared.verdict {
@@ -486,7 +486,7 @@ fn a_violation_found_with_symmetry_is_kept_if_there_is_no_time_to_search_without
     };
     let scenario =
         calls(Flaw::None).invariant(Invariant::nodes("one-is-left", "One is left.", all_follow));
-    let limits = Limits { by_name: Some(1), ..Limits::default() };
+    let limits = Limits { symmetry_from: Some(1), ..Limits::default() };
     let mut observer = StopsSecondSearch::default();
     let found = explore(&scenario, &limits, &mut observer).expect("a valid scenario");
     assert_eq!((observer.started, found.found.len()), (2, 1), "{}", found.verdict);

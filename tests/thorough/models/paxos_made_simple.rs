@@ -115,7 +115,7 @@ fn three_ballots(highest: bool) -> Scenario<LiteralPaxos> {
     let mut scenario = Scenario::new("to-the-letter", protocol, retry.nodes)
         .links(Links::Set)
         .timer("retries", |_| true, TimerBound::Turns(vec![NodeId(3)]));
-    for script in retry.lanes {
+    for script in retry.scripts {
         scenario = scenario.client(script.inputs);
     }
     for invariant in retry.invariants {

@@ -214,7 +214,7 @@ fn scenario(ballots: u8) -> Scenario<Specification> {
 #[test]
 fn the_state_count_is_the_published_one() {
     for (full, transitions) in [(true, 51_506), (false, 22_994)] {
-        let limits = Limits { full, ..Limits::default() };
+        let limits = Limits { keep_obsolete: full, ..Limits::default() };
         let report = run_search(&scenario(2), &limits);
         assert!(report.verdict.holds(), "{}", report.verdict);
         let counts = (report.states, report.transitions, report.depth());

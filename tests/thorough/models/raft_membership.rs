@@ -101,7 +101,8 @@ fn membership_changes_work_together_with_every_other_feature() {
         options.reads = reads;
         options.pre_vote = pre_vote;
         options.compact = Some(3);
-        scenario.storm = scenario.storm.clients(4, |_, client, serial| next_input(client, serial));
+        scenario.simulation =
+            scenario.simulation.clients(4, |_, client, serial| next_input(client, serial));
         scenario = scenario
             .goal(Goal::seen("read", "A read is answered without the log.", |_, observed| {
                 matches!(observed, Observed::Event { event: Event::Read { .. }, .. })

@@ -221,7 +221,7 @@ fn simulation_finds_every_bug_with_power_cuts_and_none_without() {
         let failure = found.failure.expect("a run that failed");
         assert!(failure.replays, "{bug:?}: {}", failure.violation.reason);
         let mut no_power_cuts = scenario(Some(bug));
-        no_power_cuts.storm.kinds.power = false;
+        no_power_cuts.simulation.kinds.power = false;
         let result = simulate_runs(&no_power_cuts, 50);
         assert!(matches!(result.verdict, Verdict::Holds { .. }), "{bug:?}: {}", result.verdict);
     }

@@ -253,9 +253,9 @@ fn assert_searches_agree<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> 
     let searches = [
         all.clone(),
         Limits { coverage: true, ..all.clone() },
-        Limits { plain: true, ..all.clone() },
+        Limits { reference: true, ..all.clone() },
         Limits { states: Some(5), ..all.clone() },
-        Limits { states: Some(5), plain: true, ..all },
+        Limits { states: Some(5), reference: true, ..all },
     ];
     let report = searches.map(|limits| {
         let explored = run_search(scenario, &limits);

@@ -108,7 +108,7 @@ fn agrees_with_its_replay(scenario: &Scenario<Table>, seed: u64, run: u64) -> Te
     prop_assert_eq!(outcome.violation.map(|violation| (steps.len(), violation)), replayed);
 
     // A replay ignores the state constraint, which only the last step may leave.
-    let Some(constraint) = &scenario.boundary else { return Ok(()) };
+    let Some(constraint) = &scenario.constraint else { return Ok(()) };
     for length in scenario.nodes..steps.len() {
         let state = replay_all(scenario, &steps[..length]).expect("they have been replayed");
         prop_assert!(constraint.includes(&scenario.protocol, &state.world), "step {}", length);

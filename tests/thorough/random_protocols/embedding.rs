@@ -144,9 +144,9 @@ fn wrap(bare: &Scenario<Table>, outside: usize) -> Scenario<Shell> {
         let firing = rule.firing.clone();
         scenario.timers.push(TimerRule { name, of, firing });
     }
-    for script in &bare.lanes {
+    for script in &bare.scripts {
         let inputs = script.inputs.iter().map(|&(to, input)| (to, Inner(input))).collect();
-        scenario.lanes.push(ClientScript { inputs });
+        scenario.scripts.push(ClientScript { inputs });
     }
     if bare.links != Links::Set {
         let awaits = |me: NodeId, flight: &InFlightRef<'_, Shell>| {
@@ -224,8 +224,8 @@ proptest! {
         }
         let campaign = Campaign::new(2, seed);
         let mut shell = wrap(&bare, 0);
-        shell.storm = shell.storm.lasts(300.ms(), 100.ms());
-        bare.storm = bare.storm.lasts(300.ms(), 100.ms());
+        shell.simulation = shell.simulation.lasts(300.ms(), 100.ms());
+        bare.simulation = bare.simulation.lasts(300.ms(), 100.ms());
         let shell = run_campaign(&shell, &campaign);
         let bare = run_campaign(&bare, &campaign);
         prop_assert_eq!(bare.failures, shell.failures);

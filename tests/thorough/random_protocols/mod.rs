@@ -96,7 +96,7 @@ fn states_odds(explored: &Exploration<Table>) -> bool {
 /// but Stateright does not.
 fn within_constraint(scenario: &Scenario<Table>, trace: &[Step<Table>]) -> bool {
     let state = replay_all(scenario, trace).expect("a trace that was found");
-    let constraint = scenario.boundary.as_ref().expect("random scenarios have one");
+    let constraint = scenario.constraint.as_ref().expect("random scenarios have one");
     state.panicked.is_some() || constraint.includes(&scenario.protocol, &state.world)
 }
 
@@ -143,7 +143,7 @@ proptest! {
     ) {
         let mut scenario = Scenario { depth, ..scenario };
         if bounded > 0 {
-            scenario.boundary = None;
+            scenario.constraint = None;
         }
         if bounded == 2 {
             scenario = scenario
@@ -215,8 +215,8 @@ proptest! {
         depth in 3..12_u32,
         at_least_bits in prop_oneof![3 => Just(0), 1 => Just(128), 1 => Just(256)],
     ) {
-        let constraint = scenario.boundary.clone().filter(|_| bounded);
-        let mut scenario = Scenario { depth: Some(depth), boundary: constraint, ..scenario };
+        let constraint = scenario.constraint.clone().filter(|_| bounded);
+        let mut scenario = Scenario { depth: Some(depth), constraint: constraint, ..scenario };
         if offered {
             scenario = scenario.input_guard(|nodes, _, input| {
                 nodes.iter().any(|node| !node.up || node.state > *input)
@@ -230,8 +230,8 @@ proptest! {
         prop_assume!(whole.is_some());
         let states = whole.expect("its space is small").states;
         // With a threshold of 1, it uses symmetry at once, and finds violations again without it.
-        let by_name = Some(if symmetric { 1 } else { usize::MAX });
-        let limits = Limits { all_invariants, by_name, at_least_bits, ..Limits::default() };
+        let symmetry_from = Some(if symmetric { 1 } else { usize::MAX });
+        let limits = Limits { all_invariants, symmetry_from, at_least_bits, ..Limits::default() };
         test_support::compare::modes::assert_same_in_every_mode("random", states, &limits, &|limits, observer| {
             summary(explore(&scenario, limits, observer).expect("a valid scenario"))
         });
@@ -270,17 +270,17 @@ proptest! {
         }
         scenario.protocol.ignored = ignored;
         // A check that reads messages in flight would keep them all.
-        scenario.boundary = None;
-        scenario.patience.clear();
+        scenario.constraint = None;
+        scenario.timing_assumptions.clear();
         scenario.links = if set { Links::Set } else { Links::Unordered };
         scenario.invariants.retain(|invariant| ![InvariantKind::World, InvariantKind::Quiescent].contains(&invariant.kind()));
         scenario.depth = Some(9);
         let limits = Limits { all_invariants: true, states: Some(10_000), ..Limits::default() };
-        let full_limits = Limits { full: true, ..limits.clone() };
+        let full_limits = Limits { keep_obsolete: true, ..limits.clone() };
         let full = run_search(&scenario, &full_limits);
         prop_assume!(full.exhausted);
         let reduced = run_search(&scenario, &limits);
-        if matches!(reduced.searched.dead_mail, ObsoleteMessages::Refuted { .. }) {
+        if matches!(reduced.searched.obsolete_messages, ObsoleteMessages::Refuted { .. }) {
             prop_assert_eq!((reduced.states, &reduced.verdict), (full.states, &full.verdict));
         } else {
             let found = |explored: &Exploration<Table>| -> BTreeMap<String, usize> {
@@ -312,11 +312,11 @@ proptest! {
             scenario.timers[1].firing = TimerBound::Times(1);
         }
         let parallel = Limits { threads, force_parallel: true, ..Limits::default() };
-        let limits = Limits { all_invariants: true, full, ..parallel };
+        let limits = Limits { all_invariants: true, keep_obsolete: full, ..parallel };
         let limited = Limits { states: Some(20_000), ..limits.clone() };
-        let by_name = run_search(&scenario, &limited);
-        prop_assume!(by_name.exhausted);
-        let all = Limits { by_name: Some(0), ..limits };
+        let unreduced = run_search(&scenario, &limited);
+        prop_assume!(unreduced.exhausted);
+        let all = Limits { symmetry_from: Some(0), ..limits };
         let found = run_search(&scenario, &all);
         traces_replay(&scenario, &found)?;
         let reported = |explored: &Exploration<Table>| {
@@ -326,7 +326,7 @@ proptest! {
                 (explored.states, explored.transitions, explored.levels.clone(), explored.quiet);
             (found, counted, explored.cut.clone(), explored.goals.clone(), explored.marks.clone())
         };
-        prop_assert_eq!(reported(&found), reported(&by_name), "{:?}", found.searched.symmetry);
+        prop_assert_eq!(reported(&found), reported(&unreduced), "{:?}", found.searched.symmetry);
     }
 
     #[test]
@@ -335,7 +335,7 @@ proptest! {
         seed: u64,
     ) {
         let mut scenario = scenario;
-        scenario.storm.kinds.wipes = true;
+        scenario.simulation.kinds.wipes = true;
         let simulated = run_campaign(&scenario, &Campaign::new(20, seed));
         if let Some(failure) = simulated.failure {
             prop_assert!(failure.replays, "{:?}", failure.violation);

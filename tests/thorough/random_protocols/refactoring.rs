@@ -24,11 +24,11 @@ fn effects(table: &mut Table) -> impl Iterator<Item = &mut Effect> {
 fn prepared(mut scenario: Scenario<Table>) -> Scenario<Table> {
     scenario.invariants.retain(|invariant| invariant.name == INVARIANT);
     scenario.goals.clear();
-    scenario.patience.clear();
+    scenario.timing_assumptions.clear();
     scenario.protocol.starts = vec![0];
     effects(&mut scenario.protocol).for_each(|effect| effect.panics = false);
-    scenario.storm = scenario.storm.lasts(300.ms(), 1.ms());
-    scenario.storm.steps = 200;
+    scenario.simulation = scenario.simulation.lasts(300.ms(), 1.ms());
+    scenario.simulation.steps = 200;
     scenario
 }
 

@@ -168,7 +168,7 @@ fn starts(scenario: &Scenario<Table>) -> usize {
 fn explorable(scenario: &Scenario<Table>, steps: &[Step<Table>]) -> usize {
     let is_explorable = |index: &usize| {
         let state = replay_all(scenario, &steps[..*index]).expect("the earlier steps are enabled");
-        let mut constraint = scenario.boundary.iter();
+        let mut constraint = scenario.constraint.iter();
         let enabled = state.acts(scenario, &mut BTreeSet::new());
         constraint.all(|constraint| constraint.includes(&scenario.protocol, &state.world))
             && enabled

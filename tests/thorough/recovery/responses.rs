@@ -199,7 +199,8 @@ fn symmetry_hides_no_node_that_differs_only_in_its_response() {
     for except in 0..4 {
         let scenario = cluster(Relay::Delayed { except: NodeId(except) }, 3, To::Any)
             .invariant(answered(track));
-        let explored = run_search(&scenario, &Limits { by_name: Some(0), ..Limits::default() });
+        let explored =
+            run_search(&scenario, &Limits { symmetry_from: Some(0), ..Limits::default() });
         assert_eq!(explored.verdict.exit_code(), if except < 3 { VIOLATED } else { HOLDS });
         assert!(except < 3 || matches!(explored.searched.symmetry, Symmetry::Found { .. }));
     }
@@ -215,7 +216,8 @@ fn symmetry_hides_no_node_that_only_the_predicate_singles_out() {
             move |_, nodes| require(nodes[node].state.open.is_empty(), "it has a request"),
         );
         let scenario = cluster(Relay::Immediate, 4, To::Any).invariant(idle);
-        let explored = run_search(&scenario, &Limits { by_name: Some(0), ..Limits::default() });
+        let explored =
+            run_search(&scenario, &Limits { symmetry_from: Some(0), ..Limits::default() });
         assert_eq!(explored.verdict.exit_code(), VIOLATED, "n{node}");
     }
 }

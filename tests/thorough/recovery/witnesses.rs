@@ -295,7 +295,7 @@ fn a_counterexample_replays_if_nodes_differ_only_after_faults_stop() {
         let scenario = recovers(scenario, |_, nodes| {
             require(nodes[1].state == nodes[2].state, "a worker is stuck")
         });
-        let limits = Limits { by_name: Some(0), ..Limits::default() };
+        let limits = Limits { symmetry_from: Some(0), ..Limits::default() };
         let explored = run_search(&scenario, &limits);
         let replayed = replay(&scenario, &explored.found[0].trace, Some("well"));
         assert!(matches!(replayed, Replay::Breaks { .. }), "{lazy}: {}", explored.verdict);

@@ -105,7 +105,8 @@ fn convergence_loses_a_message_to_a_node_that_is_down_only_with_drops() {
     for (drops, plain) in [(0, false), (0, true), (1, false), (1, true)] {
         let faults = Faults { crashes: 1, restarts: 1, drops, ..Faults::NONE };
         let scenario = converging(has_arrived).faults(faults);
-        let verdict = run_search(&scenario, &Limits { plain, ..Limits::default() }).verdict;
+        let verdict =
+            run_search(&scenario, &Limits { reference: plain, ..Limits::default() }).verdict;
         assert_eq!(u16::from(verdict.exit_code()), drops, "{verdict}");
     }
 }

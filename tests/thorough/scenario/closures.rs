@@ -238,7 +238,7 @@ fn a_distributed_search_refuses_a_captured_value() {
 fn a_campaign_resumes_only_if_neither_side_captures() {
     let mut scenarios = capturing(3);
     let mut with_progress = counter();
-    with_progress.storm.progress =
+    with_progress.simulation.progress =
         scenarios.iter().find_map(|scenario| scenario.goals.first().cloned());
     scenarios.push(with_progress);
     for runs in [2, 4] {
@@ -306,7 +306,7 @@ fn every_engine_passes_the_action_to_a_predicate_on_transitions() {
             (*before, taken, *after) != (1, &action, to)
         });
         for plain in [false, true] {
-            let limits = Limits { plain, ..Limits::default() };
+            let limits = Limits { reference: plain, ..Limits::default() };
             let explored = run_search(&scenario, &limits);
             let trace = &explored.found[0].trace;
             assert_eq!((trace.len(), &trace[1].act), (2, &last));

@@ -79,7 +79,7 @@ fn a_run_ends_at_the_state_constraint_and_reports_it() {
         let result = run_campaign(&bounded, &campaign);
         assert!(result.verdict.holds(), "{}", result.verdict);
         assert_eq!(
-            (result.at_boundary, result.tally.steps),
+            (result.at_constraint, result.tally.steps),
             (20, 2 * (20 + result.paced.runs)),
             "two steps lead there"
         );

@@ -22,7 +22,7 @@ fn puppets() -> Scenario<Puppet> {
 }
 
 fn explored<P: Protocol>(scenario: &Scenario<P>, plain: bool) -> Exploration<P> {
-    let limits = Limits { plain, ..Limits::default() };
+    let limits = Limits { reference: plain, ..Limits::default() };
     run_search(scenario, &limits)
 }
 

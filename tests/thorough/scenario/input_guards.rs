@@ -77,7 +77,7 @@ fn a_guarded_input_is_offered_once_all_messages_are_sent() {
     for links in [Links::Unordered, Links::Fifo, Links::Set] {
         let scenario = scenario(links);
         for plain in [true, false] {
-            let limits = Limits { plain, ..Limits::default() };
+            let limits = Limits { reference: plain, ..Limits::default() };
             let explored = run_search(&scenario, &limits);
             assert_eq!((explored.states, explored.transitions), (5, 5), "{links:?}");
             assert!(matches!(explored.verdict, Verdict::Holds { .. }), "{}", explored.verdict);

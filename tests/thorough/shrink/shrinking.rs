@@ -101,10 +101,10 @@ fn only_a_completed_search_proves_minimality() {
 #[test]
 fn nodes_that_take_no_part_are_left_out() {
     let (scenario, steps) = noisy();
-    for (least_nodes, nodes) in [(2, 2), (4, 4), (5, 5)] {
-        let larger = Scenario { nodes: 5, least_nodes, ..scenario.clone() };
+    for (min_nodes, nodes) in [(2, 2), (4, 4), (5, 5)] {
+        let larger = Scenario { nodes: 5, min_nodes, ..scenario.clone() };
         let shrunk = shrunk(&larger, &steps, EFFORT);
-        assert_eq!(shrunk.scenario.nodes, nodes, "it goes no lower than {least_nodes}");
+        assert_eq!(shrunk.scenario.nodes, nodes, "it goes no lower than {min_nodes}");
     }
 }
 
@@ -303,7 +303,7 @@ fn a_shrunk_trace_sends_requests_only_where_clients_do() {
         require(node.state <= 2, "three")
     });
     let mut scenario = Scenario::new("relay", Relay, 3).simulation(requests).invariant(few);
-    scenario.least_nodes = 1;
+    scenario.min_nodes = 1;
     let checked = scenario.simulate(20, 1);
     let steps = &checked.assert_violates("few").steps;
     let inputs = steps.iter().filter(|step| matches!(step.act, Act::Input { .. }));

@@ -260,7 +260,7 @@ fn a_correct_protocol_recovers_in_the_last_state_within_the_constraint() {
     let scenario = once(true, RESTART).invariant(arrives());
     let scenario = scenario.node_constraint("nothing arrives", |_, _, node| node.state == 0);
     let simulated = campaign(&scenario, Plans::Drawn);
-    assert!(simulated.at_boundary > RUNS / 2);
+    assert!(simulated.at_constraint > RUNS / 2);
     assert!(simulated.verdict.holds(), "{}", simulated.verdict);
 }
 

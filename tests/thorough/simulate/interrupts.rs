@@ -137,7 +137,7 @@ fn an_endless_run_or_monitor_is_interrupted_and_not_counted() {
 #[test]
 fn a_search_is_interrupted_inside_a_monitor() {
     for plain in [false, true] {
-        let limits = Limits { plain, ..Limits::default() };
+        let limits = Limits { reference: plain, ..Limits::default() };
         let stopped = explore(&endless_monitor(), &limits, &mut Fuse::after(50)).expect("valid");
         assert_stopped(&stopped.verdict, "the fuse blew");
         assert!(!stopped.exhausted && stopped.found.is_empty());
@@ -202,7 +202,7 @@ fn a_failure_is_reported_even_if_there_is_no_time_to_record_it() {
 fn a_counterexample_is_saved_even_if_there_is_no_time_to_render_it() {
     let never = Goal::nodes("never", "It never happens.", |_, _| false);
     let stalling = counters(1.s());
-    let stalling = Scenario { storm: stalling.storm.clone().progress(never), ..stalling };
+    let stalling = Scenario { simulation: stalling.simulation.clone().progress(never), ..stalling };
     for scenario in [failing(), stalling] {
         let campaign = Campaign::new(1, 1);
         let found = run_campaign(&scenario, &campaign);
@@ -211,7 +211,7 @@ fn a_counterexample_is_saved_even_if_there_is_no_time_to_render_it() {
         let report = SimulateReport::of(&scenario, &campaign, &found, effort, fuse);
         let one = report.failure.and_then(|failure| failure.counterexample).expect("a file");
         pin(&one.hint.expect("a hint"));
-        assert!(one.story.to_svg().starts_with("<svg") && !one.story.to_text().is_empty());
+        assert!(one.trace.to_svg().starts_with("<svg") && !one.trace.to_text().is_empty());
         let folder = tempfile::tempdir().expect("a folder");
         std::fs::write(folder.path().join("one.json"), one.file).expect("a file");
         splitbrain::testing::assert_reproduces(folder.path(), &[scenario]);

@@ -19,9 +19,9 @@ const A: NodeId = NodeId(0);
 fn allowing(kinds: FaultKinds) -> Scenario<Beacon> {
     let mut scenario = with_clocks(40);
     scenario.nodes = 5;
-    scenario.least_nodes = 5;
+    scenario.min_nodes = 5;
     scenario.clocks.of = (0..5).map(NodeId).collect();
-    scenario.storm = scenario.storm.lasts(5.s(), 0.s()).fault_kinds(kinds).repeats(false);
+    scenario.simulation = scenario.simulation.lasts(5.s(), 0.s()).fault_kinds(kinds).repeats(false);
     scenario.protocol.beats = 500;
     scenario
 }
@@ -170,7 +170,7 @@ fn runs_use_an_explicit_plan_and_sample_the_rest_from_their_number() {
     // The failing run can be repeated from its plan, seed and number.
     let mut silent = scenario.clone();
     silent.protocol.beats = 10;
-    silent.storm = silent.storm.lasts(1.s(), 1.s()).progress(receives_goal());
+    silent.simulation = silent.simulation.lasts(1.s(), 1.s()).progress(receives_goal());
     let failure = simulate_plans(&silent, &plans, 3).failure.expect("nothing is said in the end");
     assert_eq!((&failure.plan, failure.run), (&plan, 0));
 }
@@ -221,7 +221,7 @@ fn a_plan_that_does_not_fit_the_scenario_is_refused_with_its_line() {
     };
     let lossy = || "stormy = \"9s\"\nnetwork = \"lossy\"".to_string();
     let mut fault_free = beacons(3);
-    fault_free.storm = fault_free.storm.fault_kinds(FaultKinds::NONE).repeats(false);
+    fault_free.simulation = fault_free.simulation.fault_kinds(FaultKinds::NONE).repeats(false);
     fault_free.clocks.of = vec![A];
     for (scenario, text, line) in [
         (&scenario, fault("{ isolate = \"n3\" }"), Some(2)),
@@ -262,7 +262,7 @@ fn a_plan_that_does_not_fit_the_scenario_is_refused_with_its_line() {
 #[test]
 fn a_plan_has_no_more_clients_than_the_scenario() {
     let mut scenario = beacons(3);
-    scenario.storm = scenario.storm.clients(2, |_, _, _| None);
+    scenario.simulation = scenario.simulation.clients(2, |_, _, _| None);
     let read = |text: &str| Plan::from_toml_for(text, &scenario);
     assert_eq!(read("stormy = \"1s\"").expect("a plan").workload.clients, 2);
     let many = read("stormy = \"1s\"\nworkload = { clients = 5 }").expect_err("too many");
@@ -290,7 +290,7 @@ fn keeping_a_majority_removes_only_the_faults_that_would_break_it() {
     let free = allowing(kinds);
     for (keeps, min) in [(MinAvailable::Majority, 3), (MinAvailable::AtLeast(4), 4)] {
         let mut kept = free.clone();
-        kept.storm = kept.storm.keeps(keeps);
+        kept.simulation = kept.simulation.keeps(keeps);
         let mut omitted = 0;
         for run in 0..60 {
             let (plan, sampled) = (plan_of(&kept, 1, run), plan_of(&free, 1, run));
@@ -327,7 +327,7 @@ fn keeping_a_majority_removes_only_the_faults_that_would_break_it() {
 #[test]
 fn a_plan_that_leaves_too_few_nodes_is_refused_with_the_moment_and_its_line() {
     let mut scenario = beacons(3);
-    scenario.storm = scenario.storm.keeps(MinAvailable::Majority);
+    scenario.simulation = scenario.simulation.keeps(MinAvailable::Majority);
     let text = r#"
         stormy = "9s"
         [[faults]]

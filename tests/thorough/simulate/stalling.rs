@@ -90,8 +90,8 @@ fn callers(nodes: usize, retries: bool) -> Scenario<Caller> {
     });
     let mut scenario =
         Scenario::new("callers", Caller { asks_again: retries, panics: false }, nodes);
-    scenario.least_nodes = 2;
-    scenario.storm = SimulationConfig::default()
+    scenario.min_nodes = 2;
+    scenario.simulation = SimulationConfig::default()
         .lasts(5.s(), 2.s())
         .fault_kinds(FaultKinds::ALL)
         .repeats(false)
@@ -281,7 +281,7 @@ fn bad_files_are_refused() {
 fn the_rendered_trace_shows_the_last_steps_and_the_final_state() {
     // n0 is silent, and n1 stays down.
     let mut scenario = callers(3, false);
-    scenario.storm = scenario.storm.lasts(5.s(), 60.s());
+    scenario.simulation = scenario.simulation.lasts(5.s(), 60.s());
     let plan = Plan::fault_free(5.s()).fault(3.s(), 1.s(), Fault::Crash(A));
     let run = Rerun { seed: 1, run: 0, plan, steps: 0, later: StallKind::Stuck };
     let rendered = render_run(&scenario, &run, "answered");
@@ -402,7 +402,7 @@ fn a_run_that_ends_differently_is_neither_fixed_nor_reproduced() {
     pin_panic(|| assert_fixed(&folder, &[panics]));
     // The same goes for a run that takes too many steps.
     let mut long = callers(2, true);
-    long.storm.steps = 10;
+    long.simulation.steps = 10;
     let Replay::WentAnotherWay(detour) = file.replay(&long) else { panic!("it is cut short") };
     pin(&detour.why);
     // With the fix, the rendered trace continues until an answer arrives.
@@ -465,7 +465,7 @@ fn nodes_that_are_correctly_idle_have_reached_the_goal() {
         } else {
             Goal::nodes(never, "Nothing is well.", |_, _| false)
         };
-        scenario.storm = without_faults(1.s(), 1.s()).progress(goal);
+        scenario.simulation = without_faults(1.s(), 1.s()).progress(goal);
         scenario.may_crash = Some(Vec::new());
         let result = simulate_runs(&scenario, 3);
         let violated =
@@ -490,7 +490,7 @@ fn on_set_links_a_rendered_message_comes_from_the_step_that_sent_it() {
 fn a_progress_goal_has_its_own_name_and_timeout() {
     let same = callers(2, true).invariant(Invariant::node("answered", "", |_, _, _| Ok(())));
     let mut no_timeout = callers(2, true);
-    no_timeout.storm = no_timeout.storm.lasts(1.s(), 0.s());
+    no_timeout.simulation = no_timeout.simulation.lasts(1.s(), 0.s());
     for scenario in [same, no_timeout] {
         pin(&simulate(&scenario, &Campaign::new(1, 1), &mut NoObserver).unwrap_err());
     }

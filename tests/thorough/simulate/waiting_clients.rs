@@ -141,7 +141,7 @@ fn the_store_is_linearizable_only_if_clients_never_retry() {
         scenario.invariant(sequential).simulate(20, 1).assert_holds();
     }
     for mut scenario in workloads(Store { has_waiting_clients: false, ..CORRECT }) {
-        scenario.storm = scenario.storm.answered(ANSWERED).repeats(false);
+        scenario.simulation = scenario.simulation.answered(ANSWERED).repeats(false);
         assert!(test_support::engine::simulate_runs(&scenario, 100).failure.is_some());
     }
 }
@@ -160,7 +160,8 @@ fn a_stale_read_is_found_and_its_trace_shows_the_pinned_value() {
 #[test]
 fn a_lost_request_does_not_stall_the_run() {
     for mut scenario in workloads(CORRECT).into_iter().skip(1) {
-        scenario.storm.progress = Some(Goal::event("answered", "A client is answered.", |_| true));
+        scenario.simulation.progress =
+            Some(Goal::event("answered", "A client is answered.", |_| true));
         scenario.simulate(20, 1).assert_holds();
     }
 }

@@ -99,7 +99,7 @@ fn scenario(fixed: bool) -> Scenario<Async<Settings>> {
         .goal(Goal::event("applied", "A version is applied.", |event| {
             matches!(event, Event::Applied(_))
         }));
-    scenario.storm = scenario.storm.repeats(false);
+    scenario.simulation = scenario.simulation.repeats(false);
     scenario
 }
 

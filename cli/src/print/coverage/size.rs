@@ -61,7 +61,7 @@ fn group_nodes(all: &[NodeStates]) -> Vec<Vec<&NodeStates>> {
 
 fn print_group(page: &mut Page, group: &[&NodeStates], names: &[&str]) {
     let all: Vec<NodeId> = group.iter().map(|node| node.node).collect();
-    let NodeStates { slots, locals, mails: mailboxes, most_letters: max_messages, .. } = group[0];
+    let NodeStates { slots, locals, mails: mailboxes, most_envelopes: max_messages, .. } = group[0];
     let slots = format!(
         "{}: {} and {} of up to {}",
         pluralize(*slots, "slot", "slots"),
@@ -163,7 +163,7 @@ fn idle_messages(report: &ExploreReport, coverage: &Coverage) -> String {
         return String::new();
     }
     let idle = idle.join(", ");
-    match &report.searched.dead_mail {
+    match &report.searched.obsolete_messages {
         ObsoleteMessages::None => {
             format!("{idle}; if that is permanent, Protocol::ignores lets the search discard them")
         }

@@ -62,18 +62,18 @@ fn commands(body: &mut String, contents: &Contents<'_>, index: usize) {
 /// may differ, or if rendering was interrupted.
 fn to_svg(model: &dyn AnyModel, found: &CounterexampleReport) -> String {
     let replays =
-        found.invariant != splitbrain::settings::DETERMINISTIC && !found.story.steps.is_empty();
+        found.invariant != splitbrain::settings::DETERMINISTIC && !found.trace.steps.is_empty();
     let replayed = replays.then(|| model.to_svg(&found.file, "the counterexample").ok());
-    replayed.flatten().unwrap_or_else(|| found.story.to_svg())
+    replayed.flatten().unwrap_or_else(|| found.trace.to_svg())
 }
 
 fn diagram(body: &mut String, model: &dyn AnyModel, counterexample: &CounterexampleReport) {
     let steps = quantity(counterexample.steps as u64, "step");
     let nodes = quantity(counterexample.nodes as u64, "node");
-    let step_texts = counterexample.story.steps_in_words();
-    let last = match counterexample.story.left_out {
+    let step_texts = counterexample.trace.steps_in_words();
+    let last = match counterexample.trace.left_out {
         0 => String::new(),
-        _ => format!(", the last {} of them shown", counterexample.story.steps.len()),
+        _ => format!(", the last {} of them shown", counterexample.trace.steps.len()),
     };
     let outlook =
         counterexample.later.map_or(String::new(), |outlook| format!("; {}", outlook.in_words()));

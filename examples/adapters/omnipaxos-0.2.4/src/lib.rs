@@ -64,7 +64,7 @@ mod tests {
             .assert_holds();
         // Paced crashes reach the assertion of the next test, which would end the check.
         let kinds = FaultKinds { crashes: false, power: false, ..scenario.simulated_faults() };
-        scenario.storm = scenario.storm.fault_kinds(kinds);
+        scenario.simulation = scenario.simulation.fault_kinds(kinds);
         let effort = Recheck::QUICK.accept_sample();
         assert_fixed_with("../counterexamples/omnipaxos-0.2.2", &[scenario], effort);
     }

@@ -160,7 +160,7 @@ fn simulate_plans<P: Saved>(
         unreached.retain(|(index, _)| !outcome.goals[*index]);
     }
     if truncated > 0 {
-        let steps = scenario.storm.steps;
+        let steps = scenario.simulation.steps;
         evidence.omitted.push(Omission::TruncatedRuns { runs: truncated, steps });
     }
     evidence.unreached = unreached.iter().map(|(_, goal)| goal.name.to_string()).collect();

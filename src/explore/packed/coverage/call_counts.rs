@@ -193,7 +193,7 @@ impl CallCounts {
         add: &mut impl FnMut(Category, String, &str),
     ) {
         // The first entry is the budget usage at the start of the search.
-        let sent = snapshot.usages.first().map(|(usage, _)| usage.lanes.clone());
+        let sent = snapshot.usages.first().map(|(usage, _)| usage.scripts.clone());
         let sent = sent.unwrap_or_default();
 
         // Inputs are numbered across all scripts.

@@ -215,7 +215,7 @@ mod tests {
         let found = coverage(&ping_pong());
         let [n0, n1] = found.nodes.as_slice() else { panic!("two nodes") };
         // Node 0 has a message in flight only while busy: 10 slots without one, and 4 with one.
-        assert_eq!((n0.slots, n0.locals.count, n0.mails.count, n0.most_letters), (14, 10, 2, 1));
+        assert_eq!((n0.slots, n0.locals.count, n0.mails.count, n0.most_envelopes), (14, 10, 2, 1));
         assert_eq!((n0.locals.looked_at, n0.locals.different), (10, 10));
         pin_lines(&parts(&n0.locals));
         pin_lines(&parts(&n0.mails));
@@ -349,7 +349,7 @@ mod tests {
             explored.coverage.is_some()
         };
         let enabled = Limits { coverage: true, ..Limits::default() };
-        let plain = Limits { plain: true, ..enabled.clone() };
+        let plain = Limits { reference: true, ..enabled.clone() };
         assert!(has_coverage(&enabled, &ping_pong()));
         assert!(!has_coverage(&Limits::default(), &ping_pong()));
         assert!(!has_coverage(&plain, &ping_pong()));

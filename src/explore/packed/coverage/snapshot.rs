@@ -128,7 +128,7 @@ impl TableSnapshot {
                 .collect(),
             timers: timers.into_iter().map(kind_of).collect(),
             scripts: scenario
-                .lanes
+                .scripts
                 .iter()
                 .map(|script| {
                     script.inputs.iter().map(|(_, input)| simplified_debug(input)).collect()

@@ -20,7 +20,7 @@ pub(super) fn of_nodes(snapshot: &TableSnapshot, parts: PartsByNode) -> Vec<Node
                 slots: node.slots,
                 locals: of_locals(node, parts),
                 mails: mailboxes,
-                most_letters: most_envelopes,
+                most_envelopes,
             }
         })
         .collect()
@@ -56,7 +56,7 @@ pub(super) fn of_usages(snapshot: &TableSnapshot) -> ValueSummary {
         for ((rule, _), fired) in snapshot.rules.iter().zip(&usage.timers) {
             parts.push((rule.clone(), fired.to_string()));
         }
-        for (client, sent) in usage.lanes.iter().enumerate() {
+        for (client, sent) in usage.scripts.iter().enumerate() {
             parts.push((format!("inputs of c{client}"), sent.to_string()));
         }
         parts.extend(panicked.as_ref().map(|panicked| ("panic".into(), panicked.clone())));

@@ -293,8 +293,8 @@ impl Core<'_> {
     /// and without each reduction, and each has its own archive.
     fn archive_name(&self) -> String {
         let reduced = if self.tables.rules.any() { "reduced-" } else { "" };
-        let prefix = format!("{reduced}{}", if self.limits.full { "full-" } else { "" });
-        match &self.limits.interchangeable[..] {
+        let prefix = format!("{reduced}{}", if self.limits.keep_obsolete { "full-" } else { "" });
+        match &self.limits.symmetries[..] {
             [] => format!("{prefix}by-name"),
             names => format!("{prefix}symmetric-{:016x}", checksum(&value_part(&names))),
         }

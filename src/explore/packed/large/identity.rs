@@ -49,7 +49,7 @@ impl Identity {
             return Err(capture.refusal("checkpoints or several machines"));
         }
         let or_none = |value: Option<String>| value.unwrap_or_else(|| "none".to_string());
-        let no_symmetry = limits.by_name == Some(usize::MAX) || limits.states.is_some();
+        let no_symmetry = limits.symmetry_from == Some(usize::MAX) || limits.states.is_some();
         let mut lines = vec![
             format!("version: {}", env!("CARGO_PKG_VERSION")),
             format!("scenario: {} {}", scenario.model, scenario.name),
@@ -61,9 +61,9 @@ impl Identity {
             format!("--only: {}", or_none(limits.only.clone())),
             format!("--all-invariants: {}", limits.all_invariants),
             format!("--reduce: {reduce}"),
-            format!("--keep-obsolete: {}", limits.full),
+            format!("--keep-obsolete: {}", limits.keep_obsolete),
             format!("--no-symmetry, --states or --coverage: {}", no_symmetry || limits.coverage),
-            format!("--symmetric: {:?}", limits.alike),
+            format!("--symmetric: {:?}", limits.symmetric),
             format!("build of the program: {:016x}", executable_checksum()?),
         ]);
         let invariants =

@@ -50,7 +50,7 @@ pub(crate) fn explore(
 ) -> Result<Exploration, String> {
     scenario.validate()?;
     let obstacles = [
-        (limits.plain, "the reference search (--reference) keeps whole states"),
+        (limits.reference, "the reference search (--reference) keeps whole states"),
         (limits.fingerprint.is_some(), "--fingerprint keeps only fingerprints"),
         (transition_search::supports(scenario, limits), "a transition system keeps whole states"),
         (

@@ -107,7 +107,8 @@ pub(super) fn run_follower(
     loop {
         next = match next {
             Ok(Instruction::Begin { full, interchangeable }) => {
-                let limits = Limits { full, interchangeable, ..limits.clone() };
+                let limits =
+                    Limits { keep_obsolete: full, symmetries: interchangeable, ..limits.clone() };
                 let path = findings::path::<Packed<'_>>(scenario, &limits, observer)??;
                 let Packed { mut core, mut values, .. } = Packed::begin(scenario, &limits, &path)?;
                 core.serve(&mut values, peers, observer)
@@ -133,7 +134,7 @@ impl Core<'_> {
         peers: &dyn Peers,
         observer: &mut dyn Observer,
     ) -> Result<SearchEnd, Halt> {
-        let Limits { full, interchangeable, .. } = self.limits.clone();
+        let Limits { keep_obsolete: full, symmetries: interchangeable, .. } = self.limits.clone();
         broadcast(peers, &Instruction::Begin { full, interchangeable }, &[]);
         for checkpoint in self.archive().checkpoints() {
             broadcast(peers, &Instruction::Ask, &checkpoint?);

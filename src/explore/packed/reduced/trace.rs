@@ -61,8 +61,8 @@ fn saturate(scenario: &AnyScenario, state: &mut SearchState, taken: &mut Vec<Tak
             let mut is_reply = true;
             let mut replies = Vec::new();
             state.outcomes(scenario, &act, &mut out, |step, next, (_, out)| {
-                is_reply &= (&next.world.nodes, &next.ledger)
-                    == (&state.world.nodes, &state.ledger)
+                is_reply &= (&next.world.nodes, &next.budget_usage)
+                    == (&state.world.nodes, &state.budget_usage)
                     && next.panicked.is_none()
                     && out.marks.is_empty()
                     && !is_observable(&step, out);

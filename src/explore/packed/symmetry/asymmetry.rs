@@ -200,8 +200,8 @@ impl MirrorSearch<'_> {
                     );
                 }
             }
-            if let Ok(Some(usage)) = state.ledger.after(scenario, &step) {
-                state.ledger = Arc::new(usage);
+            if let Ok(Some(usage)) = state.budget_usage.after(scenario, &step) {
+                state.budget_usage = Arc::new(usage);
             }
             run.push(step);
             if mirrors.is_empty() {
@@ -224,7 +224,7 @@ fn can_be_mirrored(scenario: &AnyScenario, step: &AnyStep, permutation: &[u8]) -
         AnyAct::Drop { .. } | AnyAct::Duplicate { .. } => false,
         AnyAct::Input { input, .. } => {
             let renamed = renamed_text(input, permutation);
-            let mut inputs = scenario.lanes.iter().flat_map(|script| &script.inputs);
+            let mut inputs = scenario.scripts.iter().flat_map(|script| &script.inputs);
             inputs.any(|(_, other)| renamed_text(other, &[]) == renamed)
         }
         _ => true,
@@ -258,7 +258,7 @@ fn images(
             node.timers.iter().map(|(timer, _)| AnyAct::Timeout(timer.clone())).collect()
         }
         AnyAct::Input { .. } => {
-            let inputs = scenario.lanes.iter().flat_map(|script| &script.inputs);
+            let inputs = scenario.scripts.iter().flat_map(|script| &script.inputs);
             inputs
                 .filter(|(_, input)| node.accepts(&scenario.protocol, me, input))
                 .map(|(_, input)| AnyAct::Input { client: ClientId(0), input: input.clone() })

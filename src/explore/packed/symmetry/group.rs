@@ -43,7 +43,7 @@ impl Group {
     /// Returns the group that `swaps` generate, or `None` if it exceeds [`MAX_RENAMINGS`].
     pub(crate) fn generate(swaps: &[Renaming], scenario: &AnyScenario) -> Option<Group> {
         let nodes = scenario.nodes as u8;
-        let scripts = scenario.lanes.len() as u8;
+        let scripts = scenario.scripts.len() as u8;
         let mut renamings = Interned::default();
         renamings.add(Renaming { nodes: (0..nodes).collect(), clients: (0..scripts).collect() });
         let mut next = 0;
@@ -143,9 +143,9 @@ pub(crate) fn swaps(scenario: &AnyScenario) -> Vec<Renaming> {
             .filter(|_| preserves_scenario(scenario, &nodes))?;
         Some(Renaming { nodes, clients: scripts })
     });
-    let clients = pairs(scenario.lanes.len()).filter_map(|(one, other)| {
+    let clients = pairs(scenario.scripts.len()).filter_map(|(one, other)| {
         let nodes = (0..scenario.nodes as u8).collect();
-        let scripts = &scenario.lanes;
+        let scripts = &scenario.scripts;
         let targets = |client: usize| scripts[client].inputs.iter().map(|(to, _)| to);
         let scripts = exchanged(scripts.len(), one, other);
         targets(one).eq(targets(other)).then_some(Renaming { nodes, clients: scripts })
@@ -172,7 +172,7 @@ fn preserves_scenario(scenario: &AnyScenario, permutation: &[u8]) -> bool {
 /// Maps each client to one with the same renamed requests or, failing that, with the same renamed
 /// receivers. Their requests are then assumed to correspond, and the search proves it.
 fn client_permutation(scenario: &AnyScenario, permutation: &[u8]) -> Option<Vec<u8>> {
-    let scripts = &scenario.lanes;
+    let scripts = &scenario.scripts;
     let renamed = |node: NodeId| permutation.get(node.index()).map_or(node, |name| NodeId(*name));
     let scripts_match = |one: usize, other: usize, match_inputs: bool| {
         let (one, other) = (&scripts[one].inputs, &scripts[other].inputs);

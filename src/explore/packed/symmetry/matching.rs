@@ -79,7 +79,7 @@ pub(super) fn timers_match(
         std::mem::take(&mut unmatched[index])
             && delay == image_delay
             && scenario.timers.iter().all(|rule| rule.of.include(timer) == rule.of.include(image))
-            && (0..scenario.patience.len()).all(|rule| {
+            && (0..scenario.timing_assumptions.len()).all(|rule| {
                 scenario.rules().is_held_back(rule, timer)
                     == scenario.rules().is_held_back(rule, image)
             })

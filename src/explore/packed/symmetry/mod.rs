@@ -65,7 +65,7 @@ fn search(
         Packed::new(scenario, limits, rules, path)
     })?;
     // These traces are rebuilt from renamed or merged steps.
-    if (rules.any() || !limits.interchangeable.is_empty())
+    if (rules.any() || !limits.symmetries.is_empty())
         && let Some(found) = explored.found.iter().find(|found| !found.is_confirmed(scenario))
     {
         return Err(format!("a replay did not confirm the violation of `{}`", found.invariant));
@@ -82,7 +82,7 @@ pub(super) fn explore_detected_symmetry(
 ) -> Result<Exploration, String> {
     let unreduced = |observer: &mut dyn Observer| search(scenario, limits, rules, observer);
     let detect = |states| detect_symmetries(scenario, limits, rules, rules.scale(states));
-    let threshold = limits.by_name.unwrap_or(rules.scale(MIN_STATES));
+    let threshold = limits.symmetry_from.unwrap_or(rules.scale(MIN_STATES));
     if limits.states.is_some() || threshold == usize::MAX {
         return unreduced(observer);
     }
@@ -138,7 +138,7 @@ pub(super) fn explore_detected_symmetry(
     }
 }
 
-/// Explores with the nodes in [`Limits::alike`] treated as symmetric. Evidence that two of them
+/// Explores with the nodes in [`Limits::symmetric`] treated as symmetric. Evidence that two of them
 /// behave differently is a violation. If the proof merely fails, the result says why, and the
 /// caller reports that as an [`Omission::Symmetry`](crate::Omission::Symmetry).
 pub(super) fn explore_declared_symmetry(
@@ -146,7 +146,7 @@ pub(super) fn explore_declared_symmetry(
     limits: &Limits,
     observer: &mut dyn Observer,
 ) -> Result<Exploration, String> {
-    let named = scenario.nodes_named(&limits.alike)?;
+    let named = scenario.nodes_named(&limits.symmetric)?;
     let is_fixed = |renaming: &Renaming, node: NodeId| {
         usize::from(renaming.nodes[node.index()]) == node.index()
     };
@@ -192,7 +192,7 @@ fn symmetry_obstacle(
     limits: &Limits,
     rules: Rules,
 ) -> Option<&'static str> {
-    let has_guards = scenario.offered.is_some() || !scenario.patience.is_empty();
+    let has_guards = scenario.input_guard.is_some() || !scenario.timing_assumptions.is_empty();
     let reasons = [
         (scenario.nodes > MAX_UNREDUCED_NODES && !rules.any(), "there are more than 8 nodes"),
         (scenario.nodes > MAX_NODES, "there are more than 10 nodes"),
@@ -261,13 +261,13 @@ fn explore_with(
     swaps: &[Renaming],
 ) -> Result<Exploration, String> {
     let swaps = swaps.iter().map(|swap| [swap.nodes.clone(), swap.clients.clone()]).collect();
-    let limits = Limits { interchangeable: swaps, ..limits.clone() };
+    let limits = Limits { symmetries: swaps, ..limits.clone() };
     search(scenario, &limits, rules, observer).map_err(|reason| scenario.with_node_names(&reason))
 }
 
-/// Returns the group that [`Limits::interchangeable`] generates, unless it is trivial.
+/// Returns the group that [`Limits::symmetries`] generates, unless it is trivial.
 pub(super) fn configured_group(scenario: &AnyScenario, limits: &Limits) -> Option<Group> {
-    let swaps = limits.interchangeable.iter().cloned();
+    let swaps = limits.symmetries.iter().cloned();
     let swaps: Vec<Renaming> = swaps.map(|[nodes, clients]| Renaming { nodes, clients }).collect();
     Group::generate(&swaps, scenario).filter(|group| group.len() > 1)
 }

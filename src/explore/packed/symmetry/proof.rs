@@ -219,7 +219,7 @@ impl Values<'_> {
             self.scenario.rules().awaits(rule, NodeId::at(me), &flight)
         };
         let nodes = self.nodes.len();
-        let rules = 0..self.scenario.patience.len();
+        let rules = 0..self.scenario.timing_assumptions.len();
         for (rule, me) in rules.flat_map(|rule| (0..nodes).map(move |me| (rule, me))) {
             let original = awaits(rule, me, node, envelope);
             for renaming in 1..group.len() as u16 {
@@ -441,8 +441,8 @@ impl Values<'_> {
         for renaming in group.renamings() {
             let (spent, panicked) = self.usages[usage].clone();
             let mut renamed = (*spent).clone();
-            for (&to, sent) in renaming.clients.iter().zip(&spent.lanes) {
-                renamed.lanes[usize::from(to)] = *sent;
+            for (&to, sent) in renaming.clients.iter().zip(&spent.scripts) {
+                renamed.scripts[usize::from(to)] = *sent;
             }
             let rename = |node: NodeId| NodeId(renaming.nodes[node.index()]);
             let panicked = panicked.map(|(node, reason)| (rename(node), reason));
@@ -736,9 +736,9 @@ fn subjects_follow_renamings(scenario: &AnyScenario, group: &Group, subjects: &[
 /// Returns the corresponding input of the renamed client.
 pub(crate) fn renamed_input(scenario: &AnyScenario, renaming: &Renaming, input: u32) -> u32 {
     let first = |script: usize| -> u32 {
-        scenario.lanes[..script].iter().map(|script| script.inputs.len() as u32).sum()
+        scenario.scripts[..script].iter().map(|script| script.inputs.len() as u32).sum()
     };
-    let script = (0..scenario.lanes.len()).rev().find(|script| first(*script) <= input);
+    let script = (0..scenario.scripts.len()).rev().find(|script| first(*script) <= input);
     let script = script.expect("an input of some client");
     first(renaming.clients[script].into()) + input - first(script)
 }

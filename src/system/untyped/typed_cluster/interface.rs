@@ -208,7 +208,7 @@ impl<P: Protocol> Cluster for TypedCluster<'_, P> {
 
     fn generate_request(&mut self, request: AnyRequest, acceptors: &mut Vec<NodeId>) -> bool {
         let scenario = self.scenario;
-        let config = &self.scenario.storm;
+        let config = &self.scenario.simulation;
         let (client, number) = match request {
             AnyRequest::Next(client, number) => (client, number),
             AnyRequest::Sampled(operation) => (operation.client, operation.number),

@@ -112,7 +112,7 @@ impl<'a, P: Protocol> TypedCluster<'a, P> {
     ) -> Self {
         let mut goals = scenario.goals.clone();
         let mut audit = None;
-        if let Some(progress) = &scenario.storm.progress {
+        if let Some(progress) = &scenario.simulation.progress {
             audit = progress.audit.map(|start| start(&scenario.protocol));
             goals.push(progress.clone());
         }
@@ -131,7 +131,7 @@ impl<'a, P: Protocol> TypedCluster<'a, P> {
                 mail: vec![Arc::default(); scenario.nodes],
             },
             tracks_mailboxes: scenario.reads_messages(),
-            has_constraint: scenario.boundary.is_some(),
+            has_constraint: scenario.constraint.is_some(),
             out,
             messages: Slots::new(),
             timers: scenario.node_ids().map(|_| TimerIds::new()).collect(),
@@ -177,11 +177,11 @@ pub(super) fn typed<P: Protocol>(original: &Scenario<P>, erased: &AnyScenario) -
     typed.clocks = erased.clocks.clone();
     typed.may_crash = erased.may_crash.clone();
     typed.faults = erased.faults;
-    typed.lanes = map_vec(&erased.lanes, super::scenario::typed_script);
+    typed.scripts = map_vec(&erased.scripts, super::scenario::typed_script);
     typed.invariants.retain(|original| erased.find_invariant(original.name).is_some());
     typed.goals.retain(|original| erased.goals.iter().any(|goal| goal.name == original.name));
     typed.lost_only_when_down = erased.lost_only_when_down;
-    typed.storm.healed = erased.storm.healed;
-    typed.storm.progress.take_if(|_| erased.storm.progress.is_none());
+    typed.simulation.healed = erased.simulation.healed;
+    typed.simulation.progress.take_if(|_| erased.simulation.progress.is_none());
     typed
 }

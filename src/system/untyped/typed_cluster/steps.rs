@@ -208,7 +208,7 @@ impl<'a, P: Protocol> TypedCluster<'a, P> {
 
     /// Records the requests that the emitted events answer, and updates the counters.
     pub(super) fn record_events(&self, output: &mut StepOutput) {
-        let config = &self.scenario.storm;
+        let config = &self.scenario.simulation;
         for event in &self.out.events {
             if let Some(answer) = self.scenario.answered().and_then(|answered| answered(event)) {
                 output.answers.push(answer);

@@ -106,7 +106,7 @@ impl Variation {
         if self.free_timers {
             honest.timers.pop();
         }
-        for script in random.lanes {
+        for script in random.scripts {
             let target = |to| if self.symmetric { To::Any } else { to };
             honest =
                 honest.client(script.inputs.into_iter().map(|(to, input)| (target(to), input)));
@@ -202,7 +202,7 @@ fn check(scenario: &Scenario<Random>, variation: &Variation) -> Option<Vec<(&'st
     let seen = Seen::default();
     let recorded = recording(scenario, &seen, variation.lazy);
     let reduced = compare(&recorded, &seen, &limits(variation.symmetric, 1), MAX_STATES)?;
-    let reference = Limits { plain: true, states: Some(2 * MAX_STATES), ..Limits::default() };
+    let reference = Limits { reference: true, states: Some(2 * MAX_STATES), ..Limits::default() };
     let expected = Some(search(scenario, &reference, false)).filter(|one| one.exhausted)?;
     for reduce in [false, true] {
         let folder = tempfile::tempdir().unwrap();
@@ -211,7 +211,7 @@ fn check(scenario: &Scenario<Random>, variation: &Variation) -> Option<Vec<(&'st
             0 => Limits { checkpoint: path, ..limits(true, 1) },
             1 => Limits { spill: path, in_memory: Some(60), ..limits(true, 1) },
             2 => Limits { at_least_bits: 200, ..limits(true, 1) },
-            3 => Limits { full: true, ..limits(true, 1) },
+            3 => Limits { keep_obsolete: true, ..limits(true, 1) },
             4 | 5 => limits(true, 2),
             _ => limits(true, 1),
         };
@@ -243,7 +243,7 @@ fn check(scenario: &Scenario<Random>, variation: &Variation) -> Option<Vec<(&'st
         ("lazy", matches!(rules, Some(Reduction::Applied { without_lazy: None, .. }))),
         ("unordered", matches!(rules, Some(Reduction::Applied { as_set_links: true, .. }))),
         ("symmetric", matches!(stats.symmetry, Symmetry::Found { .. })),
-        ("false claim", matches!(stats.dead_mail, ObsoleteMessages::Refuted { .. })),
+        ("false claim", matches!(stats.obsolete_messages, ObsoleteMessages::Refuted { .. })),
         ("prefix", scenario.prefix.is_some()),
         ("beyond the bounds", is_beyond),
         ("shrunk", shrunk.is_some()),

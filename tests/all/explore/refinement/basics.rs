@@ -91,7 +91,7 @@ fn reason<P: Protocol>(scenario: &Scenario<P>) -> String {
 #[test]
 fn a_pass_says_what_it_covers_and_which_reductions_are_off() {
     let scenario = greeters().refines(counter(&[1], 6), total());
-    let limits = Limits { by_name: Some(0), ..Limits::default() };
+    let limits = Limits { symmetry_from: Some(0), ..Limits::default() };
     let explored = explored(&scenario, &limits);
     assert!(explored.verdict.holds(), "{}", explored.verdict);
     pin(&explored.verdict);
@@ -110,7 +110,7 @@ fn a_mapping_of_messages_keeps_obsolete_ones() {
     });
     let explored = explored(&greeters().refines(counter(&[2], 6), sent), &Limits::default());
     assert!(explored.verdict.holds(), "{}", explored.verdict);
-    assert!(matches!(explored.searched.dead_mail, ObsoleteMessages::Kept { .. }));
+    assert!(matches!(explored.searched.obsolete_messages, ObsoleteMessages::Kept { .. }));
 }
 
 #[test]

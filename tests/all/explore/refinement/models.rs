@@ -75,9 +75,10 @@ fn request(client: u8, serial: u32) -> Request<Add> {
 
 fn raft(setup: (&str, Settings<'_>), bug: Option<&str>) -> Scenario<Raft<Total>> {
     let mut scenario = scenario(&RaftModel, setup, bug);
-    scenario.storm = scenario.storm.lasts(20.s(), 1.s()).clients(3, |_, client, serial| {
-        (serial < COMMANDS).then(|| (To::Any, Input::Command(request(client.0, serial))))
-    });
+    scenario.simulation =
+        scenario.simulation.lasts(20.s(), 1.s()).clients(3, |_, client, serial| {
+            (serial < COMMANDS).then(|| (To::Any, Input::Command(request(client.0, serial))))
+        });
     let of_client = |client| (0..COMMANDS).map(move |serial| request(client, serial));
     refining_log(scenario, CommandLog { commands: (0..3).flat_map(of_client).collect() })
 }

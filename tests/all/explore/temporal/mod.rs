@@ -99,7 +99,11 @@ fn a_lasso_is_rendered_played_and_exported_with_its_loop() {
         assert!(itf["#meta"].get("description").is_none());
 
         let play = Play::new(&scenario, &[]);
-        assert_eq!(play.look("").once_calm, ["p"], "the page must not show it as satisfied");
+        assert_eq!(
+            play.look("").after_faults_stop,
+            ["p"],
+            "the page must not show it as satisfied"
+        );
         let found = play.find("", "p", &Limits::default(), &mut NoObserver).expect("a lasso");
         assert_eq!(found.way.len(), file.steps.len());
 
@@ -153,7 +157,7 @@ fn a_check_that_cannot_decide_liveness_is_inconclusive() {
     let scenario = looping(Fair::strong(1));
     assert_verdict(&scenario.simulate(5, 1).verdict, "inconclusive");
     for limits in [
-        Limits { plain: true, ..Limits::default() },
+        Limits { reference: true, ..Limits::default() },
         Limits { coverage: true, ..Limits::default() },
     ] {
         assert_verdict(&run_search(&scenario, &limits).verdict, "inconclusive");
@@ -228,7 +232,7 @@ fn every_engine_checks_a_predicate_on_steps() {
         assert_eq!(file.steps, steps(&[0, 0, 0]));
         pin(&file.reason);
     }
-    let plain = run_search(&bad, &Limits { plain: true, ..Limits::default() });
+    let plain = run_search(&bad, &Limits { reference: true, ..Limits::default() });
     assert_eq!(plain.found[0].trace, steps(&[0, 0, 0]));
     assert_verdict(&grows(&[(0, 0, 0)]).explore().verdict, "vacuous");
 }
@@ -250,7 +254,7 @@ fn a_refinement_must_keep_the_fairness_of_its_specification() {
     pin(&file.reason);
     assert!(matches!(file.replay(&unfair), Replay::Breaks { steps: 3, .. }));
     assert_verdict(&unfair.simulate(20, 1).verdict, "holds");
-    let plain = Limits { plain: true, ..Limits::default() };
+    let plain = Limits { reference: true, ..Limits::default() };
     assert_verdict(&run_search(&unfair, &plain).verdict, "inconclusive");
     // A forbidden step is reported as that, although the trace is a lasso too.
     let unsafe_step = refines(Fair::weak(1), &[(0, 0, 2), (1, 0, 2)]).explore();

@@ -190,10 +190,13 @@ impl<P: Saved> Case<P> {
         let (folder, (_, file)) = (saved(&checked)?, checked.counterexample?);
         let check = |scenario: &Scenario<P>, budget| {
             let mut scenario = scenario.clone();
-            let repeats =
-                scenario.storm.progress.as_ref().and(scenario.storm.repeats.or(Some(true)));
+            let repeats = scenario
+                .simulation
+                .progress
+                .as_ref()
+                .and(scenario.simulation.repeats.or(Some(true)));
             scenario.invariants.retain(|invariant| invariant.name == file.invariant);
-            scenario.storm.progress.take_if(|goal| goal.name != file.invariant);
+            scenario.simulation.progress.take_if(|goal| goal.name != file.invariant);
             let options = CheckOptions::new().budget(budget).seed(1).threads(1);
             scenario.check_using(&repeats.into_iter().fold(options, CheckOptions::repeats))
         };
@@ -224,7 +227,7 @@ impl<P: Saved> Case<P> {
         let mut scenario = self.buggy.clone().depth(1);
         scenario.goals.clear();
         scenario.prefix = None;
-        scenario.storm.repeats = Some(false);
+        scenario.simulation.repeats = Some(false);
 
         // With seed 1, the first 100 rounds of a check are those of `simulate`.
         let alone = scenario.simulate_using(&SimulationOptions::new(100, 1).shrink_tries(0));
@@ -257,7 +260,7 @@ impl<P: Saved> Case<P> {
         // This hides the violations that need a crash or a second input.
         let mut narrow = scenario.clone().may_crash([]);
         narrow.prefix = None;
-        narrow.lanes.iter_mut().for_each(|script| script.inputs.truncate(1));
+        narrow.scripts.iter_mut().for_each(|script| script.inputs.truncate(1));
         let options = CheckOptions::new().budget(0.01).seed(self.seed).threads(1);
         let checked = narrow.check_using(&options);
         let silent = narrow.check_using(&options.no_warnings());

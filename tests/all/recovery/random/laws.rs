@@ -106,7 +106,7 @@ fn hints_keep_the_verdict<N: Network>() {
             let all = terms.changed(|system| system.ring.declares_obsolete = true);
             let scenario = random.pick(&[system, &all]).scenario();
             for (name, options) in [
-                ("symmetry", ExploreOptions::from(Limits { by_name: Some(0), ..limits() })),
+                ("symmetry", ExploreOptions::from(Limits { symmetry_from: Some(0), ..limits() })),
                 ("reductions", ExploreOptions::from(limits()).reduce(true)),
                 ("the reference search", ExploreOptions::from(limits()).reference()),
                 ("threads", Limits { threads: 2, force_parallel: true, ..limits() }.into()),

@@ -80,9 +80,14 @@ fn compare_case(property: Property, number: u32) -> BTreeSet<&'static str> {
         &[(true, false, 1), (false, false, 1), (false, true, 1)]
     };
     for &(plain, symmetry, threads) in modes {
-        let by_name = Some(if symmetry { 0 } else { usize::MAX });
-        let limits =
-            Limits { plain, by_name, threads, force_parallel: threads > 1, ..Limits::default() };
+        let symmetry_from = Some(if symmetry { 0 } else { usize::MAX });
+        let limits = Limits {
+            reference: plain,
+            symmetry_from,
+            threads,
+            force_parallel: threads > 1,
+            ..Limits::default()
+        };
         let explored = run_search(&scenario, &limits);
         results.insert(assert_agrees(number, &case, &explored, &expected));
         if matches!(explored.searched.symmetry, Symmetry::Found { .. }) {

@@ -66,7 +66,7 @@ pub fn small_scenarios_hold_with_their_counts(suite: &Suite) {
         for (full, table) in [(false, counts), (true, unreduced)] {
             // A state limit turns symmetry reduction off.
             let states = (!symmetry).then_some(MAX_STATES);
-            let limits = Limits { full, states, ..Limits::default() };
+            let limits = Limits { keep_obsolete: full, states, ..Limits::default() };
             for (scenario, counts) in table {
                 let name = format!("{} {scenario}, unreduced: {full}", model.name());
                 let report = explore_model(model, &request(&scenario, &[]), &limits);

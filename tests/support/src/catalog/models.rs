@@ -56,7 +56,7 @@ pub fn every_model_has_the_same_report_on_any_number_of_threads(suite: &Suite) {
 fn agrees(model: &dyn AnyModel, request: &Request, skipped: &Skipped) -> bool {
     let limits = Limits {
         all_invariants: true,
-        full: true,
+        keep_obsolete: true,
         states: Some(max_states()),
         ..Limits::default()
     };

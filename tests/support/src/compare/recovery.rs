@@ -11,7 +11,8 @@ use crate::engine::run_search;
 /// agree.
 pub fn explore_and_compare<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> {
     let search = |plain: bool, threshold: usize| {
-        let limits = Limits { plain, by_name: Some(threshold), ..Limits::default() };
+        let limits =
+            Limits { reference: plain, symmetry_from: Some(threshold), ..Limits::default() };
         run_search(scenario, &limits)
     };
     let (plain, fast) = (search(true, usize::MAX), search(false, usize::MAX));
@@ -27,8 +28,10 @@ pub fn explore_and_compare<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P
     assert_eq!(found(&search(false, 0)), found(&fast));
     for threshold in [Some(usize::MAX), Some(0)] {
         // Batches change the order of the search, and so perhaps the run that it reports.
-        let batched =
-            explore_on_any_threads(scenario, &Limits { by_name: threshold, ..Limits::default() });
+        let batched = explore_on_any_threads(
+            scenario,
+            &Limits { symmetry_from: threshold, ..Limits::default() },
+        );
         assert_eq!(batched.verdict.exit_code(), fast.verdict.exit_code(), "{}", batched.verdict);
         assert_eq!(batched.recovers, fast.recovers);
     }

@@ -35,7 +35,7 @@ pub fn assert_is_counterexample<P: Protocol>(
         let state = replay_all(scenario, &trace[..index]).unwrap();
         let allowed = state.acts(scenario, &mut BTreeSet::new());
         assert!(allowed.contains(&Step::new(step.node, step.act.clone())), "{step} in {trace:?}");
-        let constraint = scenario.boundary.as_ref().filter(|_| index > first);
+        let constraint = scenario.constraint.as_ref().filter(|_| index > first);
         assert!(constraint.is_none_or(|one| one.includes(&scenario.protocol, &state.world)));
     }
 }
@@ -100,7 +100,7 @@ pub fn compare<P: Protocol>(
     assert!(seen.is_superset(&expected), "{name}: states are missing");
     // Duplicates, a wrong guess of symmetry and a handler that panics show invariants more states.
     if scenario.links == Links::Set
-        && limits.by_name == Some(usize::MAX)
+        && limits.symmetry_from == Some(usize::MAX)
         && !outcome(&full).0.contains("no-panic")
     {
         assert_eq!(seen.len(), expected.len(), "{name}");
@@ -118,8 +118,8 @@ pub fn keep_safety<P: Protocol>(scenario: &mut Scenario<P>) {
 }
 
 pub fn limits(symmetry: bool, threads: usize) -> Limits {
-    let by_name = Some(if symmetry { 0 } else { usize::MAX });
-    Limits { by_name, threads, force_parallel: threads > 1, ..Limits::default() }
+    let symmetry_from = Some(if symmetry { 0 } else { usize::MAX });
+    Limits { symmetry_from, threads, force_parallel: threads > 1, ..Limits::default() }
 }
 
 /// Stops a search after its second checkpoint.

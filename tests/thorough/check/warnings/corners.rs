@@ -151,7 +151,7 @@ fn an_input_that_is_valid_until_a_decision_is_not_stuck() {
         }
     }
     let mut to_any = scenario(Toy(0), 2, 0);
-    to_any.lanes[0].inputs[0].0 = To::Any;
+    to_any.scripts[0].inputs[0].0 = To::Any;
     assert_eq!(kinds(&to_any.check_using(&options())), []);
 }
 

@@ -109,7 +109,7 @@ fn a_false_claim_does_not_delay_a_shallow_violation() {
             None
         }
     }
-    let kept = explore_model(raft, &request, &Limits { full: true, ..Limits::default() });
+    let kept = explore_model(raft, &request, &Limits { keep_obsolete: true, ..Limits::default() });
     for reduce in [false, true] {
         let options = ExploreOptions::new().reduce(reduce);
         let report = raft.explore_using(&request, &options, &mut Small).unwrap();

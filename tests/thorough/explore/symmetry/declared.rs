@@ -1,4 +1,4 @@
-//! `Limits::alike` holds if symmetry is proved, is violated only if nodes behave differently, and
+//! `Limits::symmetric` holds if symmetry is proved, is violated only if nodes behave differently, and
 //! is inconclusive otherwise.
 
 use std::collections::BTreeSet;
@@ -122,11 +122,11 @@ fn pings(ping: Ping, nodes: usize) -> Scenario<Ping> {
 
 fn declared<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> {
     let alike = scenario.node_ids().map(|node| node.to_string()).collect();
-    run_search(scenario, &Limits { alike, ..Limits::default() })
+    run_search(scenario, &Limits { symmetric: alike, ..Limits::default() })
 }
 
 fn without_symmetry<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> {
-    let limits = Limits { by_name: Some(usize::MAX), ..Limits::default() };
+    let limits = Limits { symmetry_from: Some(usize::MAX), ..Limits::default() };
     run_search(scenario, &limits)
 }
 

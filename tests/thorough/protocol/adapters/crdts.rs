@@ -76,7 +76,7 @@ fn register<const TIES: u8>() -> Scenario<Documents<Register<TIES>>> {
 #[test]
 fn hash_order_in_a_view_is_a_divergence() {
     let scenario = register::<BY_HASH>();
-    let reference = ExploreOptions::from(Limits { plain: true, ..Limits::default() });
+    let reference = ExploreOptions::from(Limits { reference: true, ..Limits::default() });
     // Chance decides whether an engine first sees two replicas differ, or two calls of a handler.
     for seed in 0..10 {
         let searches = [scenario.check(), scenario.explore(), scenario.explore_using(&reference)];

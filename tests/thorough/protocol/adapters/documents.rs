@@ -82,7 +82,7 @@ fn a_correct_set_is_proved_without_an_assumption_about_debug() {
     let fast = scenario.explore();
     fast.assert_holds();
     assert_eq!(fast.facts().caveats, []);
-    let reference = ExploreOptions::from(Limits { plain: true, ..Limits::default() });
+    let reference = ExploreOptions::from(Limits { reference: true, ..Limits::default() });
     assert_eq!(fast.covered, scenario.explore_using(&reference).covered);
 }
 

@@ -39,7 +39,7 @@ fn outcome(nodes: &Nodes<WithConnections<Scripted>>) -> String {
 /// Returns the outcomes of all runs in which only faults remain to happen, in the order of their text.
 fn outcomes(scenario: &Connected) -> String {
     explore_both(scenario, &Limits::default());
-    let inputs = scenario.lanes[0].inputs.len();
+    let inputs = scenario.scripts[0].inputs.len();
     let mut seen = BTreeSet::from([Vec::new()]);
     let mut states = BTreeSet::from([SearchState::first(scenario)]);
     let mut outcomes = BTreeSet::new();
@@ -51,7 +51,7 @@ fn outcomes(scenario: &Connected) -> String {
             Act::Crash => false,
             _ => true,
         };
-        if !steps.iter().any(is_pending) && usize::from(state.ledger.lanes[0]) == inputs {
+        if !steps.iter().any(is_pending) && usize::from(state.budget_usage.scripts[0]) == inputs {
             outcomes.insert(outcome(&state.world.nodes));
         }
         for step in steps {

@@ -163,7 +163,7 @@ fn a_message_that_can_still_arrive_is_not_refused() {
 #[test]
 fn chosen_bounds_with_a_reset_do_not_say_no_faults() {
     let mut scenario = kafka_txn::scenario(false).with_tcp(1);
-    scenario.lanes[0].inputs.truncate(1);
+    scenario.scripts[0].inputs.truncate(1);
     scenario.goals.clear();
     let checked = scenario.check_using(&CheckOptions::new().budget(0.02).threads(1));
     let notes = Vec::from_iter(checked.facts().notes.iter().map(ToString::to_string)).join("\n");

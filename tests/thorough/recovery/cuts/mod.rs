@@ -190,7 +190,7 @@ fn the_ends_of_a_cut_link_depose_each_other_forever() {
 
 #[test]
 fn every_cut_is_tried_from_each_symmetric_state() {
-    let limits = Limits { by_name: Some(0), ..Limits::default() };
+    let limits = Limits { symmetry_from: Some(0), ..Limits::default() };
     let repaired = run_search(&election::scenario(false, 1), &limits);
     assert!(repaired.verdict.holds(), "{}", repaired.verdict);
     assert!(!matches!(repaired.searched.symmetry, Symmetry::None { .. }));

@@ -61,7 +61,7 @@ fn first_failure<P: Protocol>(
             }
             Campaign::Sampled(kinds) => {
                 let mut only = scenario.clone();
-                only.storm = only.storm.fault_kinds(*kinds).repeats(false);
+                only.simulation = only.simulation.fault_kinds(*kinds).repeats(false);
                 Plan { latency: Latency::Constant(1.ms()), ..plan_of(&only, 1, number) }
             }
         };

@@ -153,7 +153,7 @@ impl Ledger {
     /// Like [`Ledger::durable`], but without power failures.
     pub fn durable_under_kills(self) -> Scenario<Process<Ledger>> {
         let mut scenario = self.durable();
-        scenario.storm.kinds.power = false;
+        scenario.simulation.kinds.power = false;
         scenario
     }
 }
