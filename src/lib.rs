@@ -159,9 +159,10 @@ pub mod conformance;
 pub mod report;
 
 pub mod catalog;
-// Shared with the command line and `check-raft`.
+mod check;
+
 #[doc(hidden)]
-pub mod check;
+pub mod internal;
 
 // Only rustdoc sees the guide, so editing a page does not rebuild the crate. Its code blocks build
 // on each other, so they are not doctests.
@@ -169,12 +170,6 @@ pub mod check;
 pub mod guide;
 
 use simulate::observer;
-
-// Shared with the other crates of the workspace.
-#[doc(hidden)]
-pub use system::explicit;
-#[doc(hidden)]
-pub use util::{exact, shell};
 
 // Lets users write a strategy for `RandomInputs` without a direct dependency on proptest.
 pub use proptest;
@@ -212,13 +207,6 @@ pub use scenario::temporal::Temporal;
 pub use scenario::verdict::{Evidence, Omission, Verdict};
 pub use scenario::{Clocks, Scenario, To};
 
-// Used by the code that `#[data(Compact)]` generates.
-#[doc(hidden)]
-pub mod compact {
-    pub use crate::protocol::transitions::compact::{BitReader, BitWriter, Compact};
-    pub use splitbrain_macros::Compact;
-}
-
 /// Adapters for checking the code of another crate as a protocol.
 ///
 /// Wrap a type without `Eq`, `Ord` or `Hash` in [`Keyed`](adapters::Keyed), and one without `Clone`
@@ -251,57 +239,25 @@ pub mod connections {
     };
 }
 
-/// Types for the less common settings of a [`Scenario`]: timer bounds, clocks, client scripts and
-/// state constraints.
+/// Types for the less common settings of a [`Scenario`]: timer bounds, clocks and waypoints.
 pub mod settings {
     pub use crate::protocol::time::Delay;
     pub use crate::scenario::budget::{Bound, TimerBound};
     pub use crate::scenario::invariant::{DETERMINISTIC, NO_PANIC};
-    pub use crate::scenario::{
-        ClientScript, Clocks, ConstraintPredicate, InputGuard, StateConstraint, TimerRule, Timers,
-        TimingAssumption, Waypoint,
-    };
+    pub use crate::scenario::{Clocks, TimerRule, Timers, Waypoint};
 }
 
 /// Lower-level types: global states, messages in flight, replay, and progress observers.
 pub mod engine {
     pub use crate::observer::{DiskUse, NoObserver, Observer, Progress};
-    #[doc(hidden)]
-    pub use crate::protocol::activity::{Activity, Transfer};
-    #[doc(hidden)]
-    pub use crate::protocol::adapters::{incarnation::Incarnation, usage::AdapterUse};
     pub use crate::protocol::cluster::{InFlightRef, World};
     pub use crate::protocol::disk::Written;
     pub use crate::protocol::mailbox::{Envelope, Mailbox};
-    #[doc(hidden)]
-    pub use crate::protocol::node::delegate;
     pub use crate::protocol::node::{Occurrence, Panicked, panicked_at};
-    #[doc(hidden)]
-    pub use crate::protocol::pacing::{Flow, Pacing, Shape, StepSummary, ThreadStall};
-    #[doc(hidden)]
-    pub use crate::protocol::panic_site::resume_panic;
-    #[doc(hidden)]
-    pub use crate::protocol::profile::{RuntimeProfile, TimedShrinking};
-    #[doc(hidden)]
-    pub use crate::protocol::runtime::{RuntimeFault, RuntimeHooks};
     pub use crate::protocol::shared::Shared;
-    #[doc(hidden)]
-    pub use crate::protocol::watchdog::{LIMIT_ENV_VAR, begin_poll, idle};
     pub use crate::protocol::{Choice, Choices, Data, Embeds, Saved};
-    #[doc(hidden)]
-    pub use crate::scenario::audit::{
-        AuditedStep, FailurePolicy, KnownViolation, Required, RunAudit, RunStatus,
-    };
     pub use crate::scenario::budget::BudgetUsage;
-    #[doc(hidden)]
-    pub use crate::scenario::document::{DocumentHost, DocumentReplica, hosted_documents};
-    #[doc(hidden)]
-    pub use crate::scenario::failure::text::signed_reason;
     pub use crate::system::replay::{Replay, ReplayDivergence, replay, replay_all, walk};
     pub use crate::system::search_state::SearchState;
-    #[doc(hidden)]
-    pub use crate::util::words::invisible_character;
-    #[doc(hidden)]
-    pub use crate::util::words::{escape_controls, printable};
     pub use splitbrain_invariants::interrupt::Interrupt;
 }

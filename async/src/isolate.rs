@@ -65,7 +65,7 @@ pub(crate) fn resume(message: String, site: Option<(String, u32)>) -> ! {
     if IS_OWN.get() {
         PANICKED_AT.set(site.clone());
     }
-    splitbrain::engine::resume_panic(message, site)
+    splitbrain::internal::resume_panic(message, site)
 }
 
 /// Sets the location of a panic that this thread is about to resume.

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use splitbrain::engine::{RuntimeHooks, RuntimeProfile};
+use splitbrain::internal::{RuntimeHooks, RuntimeProfile};
 use splitbrain::serde::de::DeserializeOwned;
 use splitbrain::serde::{Deserialize, Serialize};
 use splitbrain::{Invariant, Node, NodeId, Outbox, Protocol, RandomInputs, Scenario, violated};

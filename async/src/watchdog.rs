@@ -5,7 +5,7 @@ use std::env::VarError;
 use std::io::Write;
 use std::sync::OnceLock;
 
-pub(crate) use splitbrain::engine::{LIMIT_ENV_VAR, idle};
+pub(crate) use splitbrain::internal::{LIMIT_ENV_VAR, idle};
 
 use crate::locations::short_location;
 use crate::tasks::SourceLocation;
@@ -39,7 +39,7 @@ pub(crate) fn begin() -> impl Drop + use<> {
 
 /// Notes that a poll starts. `task` is where it was spawned, or `None` for the service's `run`.
 pub(crate) fn polls(task: Option<SourceLocation>) {
-    splitbrain::engine::begin_poll(task, seconds(), exit);
+    splitbrain::internal::begin_poll(task, seconds(), exit);
 }
 
 fn exit(task: Option<SourceLocation>, seconds: u32) -> ! {

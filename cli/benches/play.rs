@@ -7,7 +7,7 @@ use std::process::ExitCode;
 use std::time::Instant;
 
 use splitbrain::catalog::Request;
-use splitbrain::play::{Action, LiveRun};
+use splitbrain::internal::{Action, LiveRun};
 
 /// The page loads this many steps at once.
 const BATCH: usize = 50;

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use splitbrain::counterexample::write_to_first_free;
+use splitbrain::internal::write_to_first_free;
 use splitbrain::simulate::Plan;
 
 use crate::print::command::Command;

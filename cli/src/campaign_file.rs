@@ -8,8 +8,9 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, from_value, json};
 use splitbrain::catalog::{AnyModel, Request};
-use splitbrain::counterexample::{FileError, read, what_is_wrong, write_whole};
-use splitbrain::exact;
+use splitbrain::counterexample::FileError;
+use splitbrain::internal::exact;
+use splitbrain::internal::{read, what_is_wrong, write_whole};
 use splitbrain::report::SimulateReport;
 use splitbrain::simulate::{Campaign, CampaignState, Plans, Sampler, Until};
 

@@ -5,7 +5,8 @@ use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
 use splitbrain::catalog::{AnyModel, Catalog};
-use splitbrain::counterexample::{FileError, decoded, read, try_to_write};
+use splitbrain::counterexample::FileError;
+use splitbrain::internal::{decoded, read, try_to_write};
 
 use crate::arguments::{Command, SimulationFlags};
 use crate::session::CliError;

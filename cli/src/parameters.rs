@@ -1,6 +1,7 @@
 //! Parses and formats the values of a model's parameters, which are numbers or lists.
 
-use splitbrain::catalog::{AnyModel, ListParameter, Parameter, digits};
+use splitbrain::catalog::{AnyModel, Parameter};
+use splitbrain::internal::{ListParameter, digits};
 
 /// Returns the notation of the parameter `name`, if it is a list.
 pub(crate) fn as_list(model: &dyn AnyModel, name: &str) -> Option<&'static ListParameter> {

@@ -8,9 +8,9 @@ use std::time::Duration;
 use indicatif::{ProgressBar, ProgressStyle};
 use splitbrain::engine::{DiskUse, Interrupt, Observer, Progress};
 use splitbrain::explore::estimate;
+use splitbrain::internal::memory::{UNMEASURED, allowed, cores, resident};
+use splitbrain::internal::{LimitReached, LimitWatcher};
 use splitbrain::simulate::CampaignState;
-use splitbrain::testing::memory::{UNMEASURED, allowed, cores, resident};
-use splitbrain::testing::{LimitReached, LimitWatcher};
 
 use crate::announced::AnnouncedPlan;
 use crate::arguments::ResourceLimits;
@@ -201,7 +201,7 @@ impl Display {
 
     fn show(&mut self, elapsed: Duration, text: impl FnOnce() -> String) {
         if !matches!(self, Display::Hidden)
-            && let Some(advice) = splitbrain::testing::profile_advice(elapsed)
+            && let Some(advice) = splitbrain::internal::profile_advice(elapsed)
         {
             to_stderr(&format!("\n{advice}"));
         }

@@ -6,8 +6,9 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 use splitbrain::catalog::{AnyModel, Catalog, Error, RequestError};
-use splitbrain::counterexample::{FileError, write_to_first_free};
+use splitbrain::counterexample::FileError;
 use splitbrain::engine::Interrupt;
+use splitbrain::internal::write_to_first_free;
 use splitbrain::report::CounterexampleReport;
 use splitbrain::{Evidence, Omission, Verdict};
 
@@ -160,7 +161,7 @@ impl<'a> Session<'a> {
     /// Adds `--flag path` to the printed commands that open a counterexample.
     #[allow(dead_code, reason = "only the feature `programs` has such flags")]
     pub(crate) fn name_programs(&mut self, flag: &str, path: &Path) {
-        let path = splitbrain::shell::path(&path.display().to_string()).to_string();
+        let path = splitbrain::internal::shell::path(&path.display().to_string()).to_string();
         self.program_flags = format!(" --{flag} {path}").leak();
     }
 

@@ -105,7 +105,7 @@ fn latency_to(servers: u64, until: Goal<Chain>) -> Result<u64, String> {
     let time_to = |goal: Goal<Chain>| -> Result<u64, String> {
         let settings = [("members", servers), ("updates", 1), ("queries", 0)];
         let mut fault_free = build(&ChainModel, "small", None, &settings)?;
-        fault_free.simulation =
+        *fault_free.simulation_config_mut() =
             SimulationConfig::default().lasts(Span::ZERO, 60.s()).progress(goal);
         Ok(run(&fault_free, &plan(1, Span::ZERO), 1).lasted.as_micros() / 1_000)
     };
@@ -147,8 +147,8 @@ fn requests<const EVERY: u32>(_: &Chain, client: ClientId, k: u32) -> Option<(To
 /// Simulates three clients for twenty seconds, and counts their queries.
 fn queries(apportioned: u64, requests: Requests) -> Result<QueryCounts, String> {
     let mut fault_free = build(&ChainModel, "small", None, &[("apportioned", apportioned)])?;
-    let answered = fault_free.simulation.answered.ok_or("clients wait for answers")?;
-    fault_free.simulation = SimulationConfig::default()
+    let answered = fault_free.simulation_config().answered.ok_or("clients wait for answers")?;
+    *fault_free.simulation_config_mut() = SimulationConfig::default()
         .lasts(20.s(), Span::ZERO)
         .fault_kinds(FaultKinds::NONE)
         .clients(3, requests)

@@ -70,7 +70,7 @@ fn latency(mode: u64, seed: u64) -> Result<u64, String> {
     let settings = [("mode", mode), ("backups", 2), ("updates", 1), ("queries", 0)];
     let mut fault_free = build(&PrimaryBackupModel, "small", None, &settings)?;
     let mut time_to = |goal: Goal<PrimaryBackup>| {
-        fault_free.simulation =
+        *fault_free.simulation_config_mut() =
             SimulationConfig::default().lasts(Span::ZERO, 60.s()).progress(goal);
         run(&fault_free, &plan, seed).lasted.as_micros()
     };

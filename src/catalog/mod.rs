@@ -10,15 +10,13 @@
 
 mod any;
 mod building;
-#[doc(hidden)]
-pub mod digits;
-mod list_parameter;
+pub(crate) mod digits;
+pub(crate) mod list_parameter;
 mod listed;
 pub(crate) mod operations;
 mod overrides;
 mod scenarios;
-#[doc(hidden)]
-pub mod tables;
+pub(crate) mod tables;
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -29,10 +27,9 @@ use crate::scenario::Scenario;
 use crate::util::lists::collect_by_insert;
 
 pub use crate::system::untyped::Adapter;
-pub use crate::util::names::choose_among;
+pub(crate) use crate::util::names::choose_among;
 pub use any::{AnyModel, Catalog, Error, Request};
-#[doc(hidden)]
-pub use list_parameter::ListParameter;
+pub(crate) use list_parameter::ListParameter;
 pub use listed::{Listed, ModelInfo};
 pub use scenarios::Scenarios;
 

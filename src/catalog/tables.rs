@@ -37,7 +37,7 @@ macro_rules! __model {
             };
 
             const REDUCED_SCENARIOS: &'static [&'static str] = REDUCED_SCENARIOS;
-            $(const LIST_PARAMETERS: &'static [$crate::catalog::ListParameter] = $lists;)?
+            $(const LIST_PARAMETERS: &'static [$crate::internal::ListParameter] = $lists;)?
             $(const PLAYED: Option<(&'static str, &'static [(&'static str, u64)])> =
                 Some(($played, $crate::__cell!(settings $($($settings)+)?)));)?
 
@@ -61,7 +61,7 @@ macro_rules! __parameters {
         pub(crate) const PARAMETERS: &[$crate::catalog::Parameter] = &[$({
             let name = $crate::__cell!(name $($name)+);
             let _about = $crate::__cell!(text $($doc)*);
-            $($crate::catalog::tables::parameter($table, name))?
+            $($crate::internal::tables::parameter($table, name))?
             $($crate::catalog::Parameter {
                 name,
                 about: _about,
@@ -107,7 +107,7 @@ macro_rules! __scenarios {
             fn new(request: &$crate::catalog::ScenarioRequest<'_>) -> $setup {
                 const DEFAULT: $setup = $setup { $($field: $default,)+ };
                 const ROWS: &[$setup] = &[$($setup { $($($key: $value,)+)? ..DEFAULT }),+];
-                ROWS[$crate::catalog::tables::row(SCENARIOS, request)]
+                ROWS[$crate::internal::tables::row(SCENARIOS, request)]
             }
         }
     };
@@ -123,7 +123,7 @@ macro_rules! __scenarios {
 
         #[allow(dead_code, reason = "some models build the same scenario for every engine")]
         fn is_simulation(request: &$crate::catalog::ScenarioRequest<'_>) -> bool {
-            let row = $crate::catalog::tables::row(SCENARIOS, request);
+            let row = $crate::internal::tables::row(SCENARIOS, request);
             SCENARIOS[row].engine == $crate::catalog::Engine::Simulate
         }
     };
@@ -165,7 +165,7 @@ macro_rules! __bugs {
 macro_rules! __cell {
     (text $($line:literal)*) => { concat!($($line),*).trim_ascii_start() };
     (name $first:ident $($word:ident)*) => { concat!(stringify!($first) $(, "-", stringify!($word))*) };
-    (value [$($items:tt)*]) => { $crate::catalog::digits::encode(&[$($items)*]) };
+    (value [$($items:tt)*]) => { $crate::internal::digits::encode(&[$($items)*]) };
     (value $number:expr) => { $number };
     (engine explore) => { $crate::catalog::Engine::Explore };
     (engine deep) => { $crate::catalog::Engine::ExploreDeep };

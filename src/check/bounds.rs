@@ -7,6 +7,7 @@ use crate::check::drivers::{Diagnosis, Driver};
 use crate::report::Assumption;
 use crate::scenario::{Bound, Faults, TimerBound, TimerRule, Timers};
 use crate::system::untyped::{AnyAct, AnyScenario, AnyTimerRule};
+use crate::util::function_id::{FunctionId, UserFn};
 
 /// A count for each [`Kind`].
 pub(super) type Counts = Vec<u16>;
@@ -148,7 +149,11 @@ impl BoundSpace {
         let (driver, scenario) = (driver.clone(), self.scenario.clone());
         let counts = move |timer: &_| driver.includes(&Driver::of_timer(&scenario, timer));
         let firing = if count == ANY { TimerBound::Any } else { TimerBound::Times(count) };
-        TimerRule { name, of: Timers::Seen(Arc::new(counts)), firing }
+        TimerRule {
+            name,
+            of: Timers::Matching(UserFn { id: FunctionId::Untracked, call: Arc::new(counts) }),
+            firing,
+        }
     }
 
     /// Returns the added bounds, each with the call that adds it. A bound on timers is left out if it

@@ -85,8 +85,7 @@ impl CheckRequest {
         if self.runs.is_some() || config.progress.is_some() {
             return self.repeats.or(config.repeats);
         }
-        // `fault_kinds` turns repeats on too, and that looks the same as an explicit request.
-        self.repeats.or(Some(config.repeats == Some(true) && !config.named))
+        self.repeats.or(config.repeats).or(Some(false))
     }
 
     /// Returns what the request says about simulation, for the counterexample of a search.

@@ -15,14 +15,15 @@ use crate::explain::liveness::render_undecided;
 use crate::observer::{LimitReached, Observer, grace_for};
 use crate::report::limitations::simulated_pass_notes;
 use crate::scenario::facts::{Note, UndecidedRun};
+use crate::scenario::simulation::{DEFAULT_PHASE, DEFAULT_STEPS};
 use crate::scenario::verdict::Omission;
-use crate::scenario::{Failure, InvariantKind, SimulationConfig};
+use crate::scenario::{Failure, InvariantKind};
 use crate::simulate::campaign::open::{OpenCampaign, ROUNDS_PER_SEED, RoundSource};
 use crate::simulate::campaign::{Extras, left_to_search, sampled_properties, simulate};
 use crate::simulate::plan::injectable::not_injected;
 use crate::simulate::run::recovery_check::checks_liveness;
 use crate::simulate::{Campaign, FaultKinds, Plans, Sampler, Simulation, Tally};
-use crate::system::untyped::{AnyProtocol, AnyScenario, TimerUse};
+use crate::system::untyped::{AnyScenario, TimerUse};
 use crate::util::parallel::max_threads;
 
 /// A series counts up from its first seed. These are the distances between the first seeds of two
@@ -170,19 +171,20 @@ impl Sampling {
         self.ahead = Some(self.batch(observer, self.equal_shares(quota, u64::MAX), self.threads));
     }
 
-    /// Adds a series of [long runs](Costs::needs_long_runs), unless the user has chosen their length.
+    /// Adds a series of [long runs](Costs::needs_long_runs), unless the user has chosen their
+    /// length or lowered the limit on steps.
     fn add_long_runs(&mut self, observer: &dyn Observer) {
         let [Series { scenario, open: Some(_), .. }] = &self.series[..] else { return };
-        let length = |it: &SimulationConfig<AnyProtocol>| (it.stormy, it.healed, it.steps);
         if !self.costs.needs_long_runs
-            || length(&scenario.simulation) != length(&SimulationConfig::default())
+            || scenario.simulation.has_given_length()
+            || scenario.simulation.steps < DEFAULT_STEPS
             || checks_liveness(scenario)
         {
             return;
         }
 
         let mut long = Series::new(scenario.clone());
-        long.scenario.simulation.stormy = scenario.simulation.stormy * LONG_RUN_FACTOR;
+        long.scenario.simulation.fault_phase = Some(DEFAULT_PHASE * LONG_RUN_FACTOR);
         let seed = self.seed.wrapping_add(SERIES_SEEDS);
         let measure = || RoundSource::new(&long.scenario, seed, MAX_STEPS);
         match observer.interrupt(Duration::ZERO).run(measure) {

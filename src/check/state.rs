@@ -98,9 +98,9 @@ impl CheckState {
 
     /// The walks of the diagnosis are too short to meet a wide bound.
     fn has_bounds(&self) -> bool {
-        let AnyScenario { depth, constraint, timers, .. } = &self.scenario;
+        let AnyScenario { depth, timers, .. } = &self.scenario;
         depth.is_some()
-            || constraint.is_some()
+            || self.scenario.has_constraint()
             || timers.iter().any(|rule| self.scenario.reset_budget(rule).is_none())
     }
 

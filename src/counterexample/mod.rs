@@ -5,9 +5,9 @@
 // The other files read, write and replay the result.
 
 pub(crate) mod confirm;
-mod error;
+pub(crate) mod error;
 mod faults;
-mod files;
+pub(crate) mod files;
 pub(crate) mod findings;
 pub(crate) mod finish;
 mod format;
@@ -32,8 +32,9 @@ use crate::system::untyped::{AnyProtocol, TypedCodec, typed_steps, untyped_steps
 use crate::util::exact;
 
 pub use crate::scenario::failure::ViolationKind;
-pub use error::{FileError, what_has_changed, what_is_wrong};
-pub use files::{decoded, read, try_to_write, write_atomically, write_to_first_free, write_whole};
+pub use error::FileError;
+pub(crate) use error::{what_has_changed, what_is_wrong};
+pub(crate) use files::{decoded, read, write_to_first_free, write_whole};
 pub use format::Header;
 pub(crate) use format::{parse, parse_for};
 

@@ -28,7 +28,7 @@ mod options;
 #[cfg(feature = "stateright")]
 pub mod oracle;
 pub(crate) mod order;
-mod packed;
+pub(crate) mod packed;
 pub(crate) mod paused;
 mod peers;
 pub(crate) mod proof;
@@ -59,7 +59,6 @@ pub(crate) use reduction::reducible_part;
 pub use estimate::estimate;
 pub use limits::{Fingerprint, Limits};
 pub use options::ExploreOptions;
-pub use packed::large::identity::has_checkpoint;
 pub use peers::Peers;
 pub use results::{Exploration, Found, ObsoleteMessages, SearchStats, Symmetry};
 

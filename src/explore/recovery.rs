@@ -192,7 +192,7 @@ impl<'a, S: Search<'a>> Case<'_, S> {
                 self.results.has_longer_runs |= recovery.has_longer_runs;
                 self.results.drifting.extend(has_drifted.then_some(name));
                 if let Some(monitor) = scenario.monitor_index(name)
-                    && scenario.constraint.is_some()
+                    && scenario.has_constraint()
                     && cuts.is_empty()
                     && !recovery.has_pending_state()
                     && !opens_within_constraint(scenario, search, prefix, monitor)

@@ -126,7 +126,7 @@ impl<'a> Search<'a> for ReferenceSearch<'a> {
             }
             if let Some(waypoint) = waypoint
                 && self.states[index].panicked.is_none()
-                && self.scenario.rules().is_at(waypoint, &self.states[index].world.nodes)
+                && self.scenario.is_at(waypoint, &self.states[index].world.nodes)
             {
                 return Ok(SearchEnd::Waypoint(index));
             }

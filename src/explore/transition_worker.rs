@@ -30,7 +30,7 @@ fn may_read_timers(scenario: &AnyScenario) -> bool {
         !invariant.reads_only_state
             && !matches!(invariant.scope, Scope::Temporal(_) | Scope::History(_))
     };
-    scenario.constraint.is_some()
+    scenario.has_constraint()
         || scenario.invariants.iter().any(reads_node)
         || scenario.goals.iter().any(|goal| !goal.reads_only_state)
 }

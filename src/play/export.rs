@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use super::path::DecodedPath;
 use super::view::Annotations;
-use super::{Detail, LONG_RUN, Menu, PAGE, Play, PlayPosition, Recording};
+use super::{Detail, LONG_RUN, Menu, Play, PlayPosition, Recording, page::PAGE};
 use crate::counterexample::{Counterexample, FoundBy};
 use crate::explain::Timeline;
 use crate::protocol::{Act, Links};

@@ -15,10 +15,11 @@
 
 mod departure;
 mod export;
-mod live;
-mod long_run;
+pub(crate) mod live;
+pub(crate) mod long_run;
 mod menu;
 mod no_path;
+pub(crate) mod page;
 mod path;
 mod position;
 mod view;
@@ -49,10 +50,7 @@ use crate::system::{SearchState, Start};
 use crate::util::lists::distinct;
 
 pub use self::live::save_simulation;
-#[doc(hidden)]
-pub use self::live::{Action, LiveRun};
-#[doc(hidden)]
-pub use self::long_run::RunWindow;
+pub(crate) use self::long_run::RunWindow;
 pub use self::view::{
     BlockedMessage, BuggyStep, Card, Effect, FoundPath, Menu, PossibleStep, Recording, View,
 };
@@ -60,31 +58,6 @@ pub use crate::explain::Highlights;
 pub use crate::protocol::asides::{remark, show_lost};
 pub use crate::protocol::label::Label;
 pub use crate::protocol::state_view::{LogView, StateView};
-
-/// The self-contained HTML page. Without an embedded recording, it queries a server.
-#[doc(hidden)]
-pub const PAGE: &str = concat!(
-    include_str!("page/index.html"),
-    "<style>\n",
-    include_str!("page/style.css"),
-    include_str!("page/stage.css"),
-    "</style>\n<script>\n",
-    include_str!("page/values.js"),
-    include_str!("page/cards.js"),
-    include_str!("page/diagram.js"),
-    include_str!("page/steps.js"),
-    include_str!("page/timeline.js"),
-    include_str!("page/menu.js"),
-    include_str!("page/live.js"),
-    include_str!("page/live_view.js"),
-    include_str!("page/traffic.js"),
-    include_str!("page/arena.js"),
-    include_str!("page/board.js"),
-    include_str!("page/stage.js"),
-    include_str!("page/choices.js"),
-    include_str!("page/main.js"),
-    "</script>\n"
-);
 
 /// The number of steps above which a run is long.
 const LONG_RUN: usize = 100;
@@ -539,7 +512,7 @@ mod tests {
         use crate::util::changes::ARROW;
         let quoted = [TIMERS, TIMERS_FIELD, ARROW].map(|marker| format!("'{marker}'"));
         for marker in quoted.into_iter().chain([format!("({CHOOSING} ")]) {
-            assert!(PAGE.contains(&marker), "{marker}");
+            assert!(page::PAGE.contains(&marker), "{marker}");
         }
     }
 }

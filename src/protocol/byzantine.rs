@@ -15,7 +15,7 @@ use crate::protocol::random_inputs::RandomInputs;
 use crate::protocol::runtime::Wrapper;
 use crate::protocol::{
     Answered, ClientId, Connections, Delay, Embeds, Label, Node, NodeId, Nodes, Occurrence, Outbox,
-    Protocol, Rules, RuntimeHooks, Saved, Shared, StateView, Steps, Summary, Terms,
+    Protocol, RuntimeHooks, Saved, Shared, StateView, Steps, Summary, Terms,
 };
 
 /// The protocol `P` in a cluster with Byzantine nodes; see
@@ -334,10 +334,6 @@ impl<P: Protocol> Protocol for WithByzantine<P> {
 
     /// The search for transition systems would bypass the Byzantine nodes.
     fn as_transitions(&self) -> Option<&dyn Steps<Self>> {
-        None
-    }
-
-    fn rules(&self) -> Option<&dyn Rules<Self>> {
         None
     }
 }

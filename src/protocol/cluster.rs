@@ -1,6 +1,7 @@
 //! The global state: the nodes and the messages in flight.
 
 use crate::protocol::{Mailbox, Node, NodeId, Protocol, Shared};
+use crate::util::function_id::UserFn;
 use std::sync::Arc;
 
 /// All nodes, indexed by [`NodeId::index`]. Each element dereferences to a [`Node`].
@@ -50,13 +51,16 @@ pub struct InFlightRef<'a, P: Protocol> {
     pub message: &'a P::Message,
 }
 
+type WorldPredicate<P> = dyn Fn(&P, &World<P>) -> bool + Send + Sync;
+type NodePredicate<P> = dyn Fn(&P, NodeId, &Node<P>) -> bool + Send + Sync;
+
 /// The predicate of a state constraint.
 #[derive(Clone, Debug)]
-pub enum ConstraintPredicate<P: Protocol> {
+pub(crate) enum ConstraintPredicate<P: Protocol> {
     /// A predicate on the global state.
-    World(fn(&P, &World<P>) -> bool),
+    World(UserFn<WorldPredicate<P>>),
     /// A predicate that must hold for every node. This is cheaper to explore.
-    Nodes(fn(&P, NodeId, &Node<P>) -> bool),
+    Nodes(UserFn<NodePredicate<P>>),
 }
 
 impl<P: Protocol> ConstraintPredicate<P> {
@@ -70,25 +74,4 @@ impl<P: Protocol> ConstraintPredicate<P> {
             }
         }
     }
-}
-
-/// Evaluates the timing assumptions, the input guard and the waypoints of a scenario. They are
-/// function pointers, so type erasure cannot wrap them. Assumptions and waypoints are identified by
-/// index.
-#[doc(hidden)]
-pub trait Rules<P: Protocol> {
-    /// Returns this protocol with the configuration of `like`.
-    fn configured(&self, like: &P) -> P;
-    /// Whether a timing assumption applies to `timer`.
-    fn is_held_back(&self, assumption: usize, timer: &P::Timer) -> bool;
-    /// Whether a timing assumption makes the timers of node `me` wait for `flight`.
-    fn awaits(&self, assumption: usize, me: NodeId, flight: &InFlightRef<'_, P>) -> bool;
-    /// Returns the node that `input` is about, if the input guard reads a single node.
-    fn input_subject(&self, input: &P::Input) -> Option<NodeId>;
-    /// Whether the guard allows `input`, given the node that it is about.
-    fn guard_allows_about(&self, input: &P::Input, node: &Node<P>) -> bool;
-    /// Whether the guard allows sending `input` to node `me`.
-    fn guard_allows(&self, world: &World<P>, me: NodeId, input: &P::Input) -> bool;
-    /// Whether `nodes` have reached the waypoint.
-    fn is_at(&self, waypoint: usize, nodes: &Nodes<P>) -> bool;
 }

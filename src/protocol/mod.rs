@@ -52,7 +52,7 @@ pub(crate) mod watchdog;
 
 pub(crate) use byzantine::ByzantineNodes;
 pub(crate) use choices::Chooser;
-pub(crate) use cluster::{InFlightRef, Nodes, Rules, World};
+pub(crate) use cluster::{InFlightRef, Nodes, World};
 pub(crate) use connections::Connections;
 pub(crate) use label::Label;
 pub(crate) use mailbox::{Envelope, Links, Mailbox};
@@ -422,12 +422,6 @@ pub trait Protocol: Data {
     /// Returns the connections, if the protocol runs over them.
     #[doc(hidden)]
     fn connections(&self) -> Option<&dyn Connections<Self>> {
-        None
-    }
-
-    /// Returns the scenario's functions if this is the engines' type-erased protocol.
-    #[doc(hidden)]
-    fn rules(&self) -> Option<&dyn Rules<Self>> {
         None
     }
 }

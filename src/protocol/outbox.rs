@@ -87,7 +87,7 @@ pub struct Outbox<P: Protocol> {
     /// The writes that the last crash lost.
     pub(crate) lost: LostWrites,
     /// The scenario's state constraint. Only a transition system reads it.
-    pub(crate) constraint: Option<ConstraintPredicate<P>>,
+    pub(crate) constraints: Vec<ConstraintPredicate<P>>,
     /// Whether a transition system may keep its initial states here, because the outbox starts no
     /// other.
     pub(crate) keeps_initial_states: bool,
@@ -114,7 +114,7 @@ impl<P: Protocol> Outbox<P> {
             keeps_unsynced: false,
             keeps_delays: true,
             lost: LostWrites::default(),
-            constraint: None,
+            constraints: Vec::new(),
             keeps_initial_states: false,
             initial_states: None,
             knockout: None,

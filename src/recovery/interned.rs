@@ -59,6 +59,7 @@ pub(super) enum InFlightPayload {
     Report {
         client: ClientId,
         input: Value,
+        subject: NodeId,
     },
 }
 
@@ -608,13 +609,15 @@ impl<'a> InternedParts<'a> {
                 return None;
             }
             InFlightPayload::Message { .. } => true,
-            InFlightPayload::Report { input, .. } => {
-                let subject = self.scenario.input_subject(input).expect("a report is about a node");
-                let is_true = self
-                    .scenario
-                    .rules()
-                    .guard_allows_about(input, self.node(key, subject.index()));
-                if is_true && !node.accepts(protocol, *to, input) {
+            InFlightPayload::Report { input, subject, .. } => {
+                let scenario = self.scenario;
+                let is_true =
+                    scenario.guards_about_allow(input, *subject, self.node(key, subject.index()));
+                let may_arrive = || {
+                    node.accepts(protocol, *to, input)
+                        && scenario.other_guards_allow((input, *subject), *to, &|| self.world(key))
+                };
+                if is_true && !may_arrive() {
                     // The report stays pending.
                     return None;
                 }
@@ -706,13 +709,13 @@ impl<'a> InternedParts<'a> {
             return false;
         }
         let mut rules = (0..scenario.timing_assumptions.len())
-            .filter(|&rule| scenario.rules().is_held_back(rule, timer));
+            .filter(|&rule| scenario.is_held_back(rule, timer));
         rules.any(|rule| {
             self.in_flight(key).iter().any(|&message_id| {
                 match &self.messages[message_id as usize] {
                     InFlight { to, payload: InFlightPayload::Message { from, message } } => {
                         let flight = InFlightRef::<AnyProtocol> { from: *from, to: *to, message };
-                        scenario.rules().awaits(rule, NodeId::at(index), &flight)
+                        scenario.awaits(rule, NodeId::at(index), &flight)
                     }
                     InFlight { payload: InFlightPayload::Report { .. }, .. } => false,
                 }
@@ -771,7 +774,7 @@ impl<'a> InternedParts<'a> {
     fn arrival(&self, message_id: u32) -> Act<AnyProtocol> {
         match self.messages[message_id as usize].payload.clone() {
             InFlightPayload::Message { from, message } => Act::Deliver { from, message },
-            InFlightPayload::Report { client, input } => Act::Input { client, input },
+            InFlightPayload::Report { client, input, .. } => Act::Input { client, input },
         }
     }
 

@@ -312,7 +312,7 @@ impl InternedParts<'_> {
             && scenario.faults.restarts >= scenario.faults.crashes
             && scenario.allows_implicit_loss()
             && scenario.depth.is_none()
-            && scenario.constraint.is_none();
+            && !scenario.has_constraint();
         !self.node_of(node).1.up && (scenario.faults.restarts == 0 || is_searched)
     }
 

@@ -4,17 +4,19 @@
 //! repeated at arbitrary intervals: it is possible whenever a timeout is, and a fair run does not put
 //! it off forever.
 
-use crate::protocol::ClientId;
+use std::sync::Arc;
+
+use crate::protocol::{ClientId, Mailbox};
 use crate::recovery::interned::{
     InFlight, InFlightPayload, InternedParts, NodeAction, RecoveryAction,
 };
-use crate::scenario::InputGuard;
+use crate::system::untyped::AnyWorld;
 
 impl InternedParts<'_> {
     /// Adds the reports on the nodes that are down to `messages`.
     pub(super) fn add_reports(&mut self, key: &[u32], messages: &mut Vec<u32>) {
         let scenario = self.scenario;
-        if !matches!(scenario.input_guard, Some(InputGuard::About(..))) {
+        if !scenario.has_guard_about() {
             return;
         }
         for &node in &key[..scenario.nodes] {
@@ -40,6 +42,7 @@ impl InternedParts<'_> {
                         let payload = InFlightPayload::Report {
                             client: ClientId(client),
                             input: input.clone(),
+                            subject,
                         };
                         reports.push(self.message_id(InFlight { to, payload }));
                     }
@@ -48,6 +51,18 @@ impl InternedParts<'_> {
             self.reports.insert(node, reports);
         }
         &self.reports[&node]
+    }
+
+    /// Returns the global state for an input guard.
+    pub(super) fn world(&self, key: &[u32]) -> AnyWorld {
+        let mut mail = vec![Mailbox::default(); self.scenario.nodes];
+        for &id in self.in_flight(key) {
+            let InFlight { to, payload } = &self.messages[id as usize];
+            if let InFlightPayload::Message { from, message } = payload {
+                mail[to.index()].insert(self.scenario.links, *from, message.clone());
+            }
+        }
+        AnyWorld { nodes: self.nodes(key), mail: mail.into_iter().map(Arc::new).collect() }
     }
 
     /// Adds the repeated reports that have an effect, in a state in which nothing is pending.

@@ -7,7 +7,7 @@ use crate::protocol::Protocol;
 use crate::scenario::facts::{Facts, Note};
 use crate::scenario::unreplayable::remedy;
 use crate::scenario::verdict::Verdict;
-use crate::scenario::{DETERMINISTIC, Faults, InputGuard, InvariantKind};
+use crate::scenario::{DETERMINISTIC, Faults, InvariantKind};
 use crate::simulate::plan::injectable::fault_notes;
 use crate::simulate::plan::traits::RunTraits;
 use crate::simulate::run::clock::clamped_clocks;
@@ -150,7 +150,8 @@ pub(crate) fn guard_note(scenario: &AnyScenario, verdict: &Verdict) -> Option<St
     let Verdict::Violated { invariant, .. } = verdict else { return None };
     let kind = scenario.find_invariant(invariant)?.kind();
     let applies = matches!(kind, InvariantKind::Recovers | InvariantKind::Converges)
-        && matches!(scenario.input_guard, Some(InputGuard::Nodes(_) | InputGuard::World(_)))
+        && !scenario.input_guards.is_empty()
+        && !scenario.has_guard_about()
         && scenario.faults.crashes > 0;
     let note = "clients send nothing after faults stop; if the input guard models a failure \
                 detector, use Scenario::input_guard_about, whose reports continue";

@@ -6,7 +6,7 @@
 pub(crate) mod early_timeout;
 pub(crate) mod limitations;
 mod recheck;
-mod replayed_file;
+pub(crate) mod replayed_file;
 
 pub use crate::scenario::bounds::Assumption;
 pub use crate::scenario::facts::{
@@ -14,8 +14,7 @@ pub use crate::scenario::facts::{
 };
 pub use crate::scenario::unreplayable::UnreplayableRun;
 pub use recheck::Recheck;
-#[doc(hidden)]
-pub use replayed_file::{ProofAdvice, ReplayDetails};
+pub(crate) use replayed_file::{ProofAdvice, ReplayDetails};
 pub use replayed_file::{ReplayOutcome, ReplayReport};
 
 use std::collections::BTreeMap;
@@ -390,7 +389,7 @@ impl SimulateReport {
             ),
             unserved: simulated.one_unserved.map(|before| campaign.first + before),
             digest: format!("{:016x}", simulated.digest),
-            measured: Measured::of(&scenario.simulation, &simulated.measures),
+            measured: Measured::in_scenario(scenario, &simulated.measures),
             failure: failures.next(),
             other_failures: failures.collect(),
         }

@@ -230,7 +230,7 @@ impl<P: Protocol> Scenario<P> {
         all.extend(
             self.timing_assumptions
                 .iter()
-                .map(|rule| Assumption::Declared(rule.sentence.to_string())),
+                .map(|rule| Assumption::Declared(rule.description.to_string())),
         );
         // "No faults" would contradict a budget of resets.
         let has_budget = !is_system && (self.faults != Faults::NONE || !self.allows_resets());
@@ -243,7 +243,7 @@ impl<P: Protocol> Scenario<P> {
             all.push(Assumption::Clocks { nodes: names(of), ticks: *until, skew: *apart });
         }
         all.extend(self.depth.map(|_| self.assumption(Bound::Depth)));
-        all.extend(self.constraint.as_ref().map(|_| self.assumption(Bound::Constraint)));
+        all.extend(self.has_constraint().then(|| self.assumption(Bound::Constraint)));
         if let Some((name, steps)) = &self.prefix {
             all.push(Assumption::Prefix { description: name.to_string(), steps: steps.len() });
         }
@@ -300,9 +300,7 @@ impl<P: Protocol> Scenario<P> {
             Bound::Drops => at_most("drops", self.faults.drops.into()),
             Bound::Duplicates => at_most("duplicates", self.faults.duplicates.into()),
             Bound::Clocks => at_most("clocks", self.clocks.until),
-            Bound::Constraint => Assumption::Constraint(
-                self.constraint.as_ref().map_or("", |rule| rule.sentence).into(),
-            ),
+            Bound::Constraint => Assumption::Constraint(self.describe_constraints()),
             Bound::Depth => at_most("depth", self.depth.unwrap_or(u32::MAX).into()),
         }
     }

@@ -7,6 +7,7 @@ use crate::scenario::{
     ClientScript, Clocks, ConstraintPredicate, Faults, InputGuard, Invariant, Scenario,
     SimulationConfig, StateConstraint, TimerBound, TimerRule, TimingAssumption, To, Waypoint,
 };
+use crate::util::function_id::user_fn;
 
 /// # The cluster
 impl<P: Protocol> Scenario<P> {
@@ -139,60 +140,52 @@ impl<P: Protocol> Scenario<P> {
     /// Lets a client send an input to a node only while `guard` returns `true`. The guard sees all
     /// nodes, but no messages. For a failure detector, use [`input_guard_about`](Self::input_guard_about).
     ///
-    /// # Panics
-    /// If the scenario already has an input guard. Join the conditions with `&&`.
+    /// With several guards, of any kind, an input must pass all of them.
     #[doc(alias("enabling condition", "precondition"))]
-    #[track_caller]
-    pub fn input_guard(self, guard: fn(&Nodes<P>, NodeId, &P::Input) -> bool) -> Self {
-        self.with_guard(InputGuard::Nodes(guard))
+    pub fn input_guard(
+        mut self,
+        guard: impl Fn(&Nodes<P>, NodeId, &P::Input) -> bool + Send + Sync + 'static,
+    ) -> Self {
+        self.input_guards
+            .push(InputGuard::Nodes(user_fn!(guard as fn(&Nodes<P>, NodeId, &P::Input) -> bool)));
+        self
     }
 
     /// Like [`input_guard`](Scenario::input_guard), but `guard` sees only the node that the input
-    /// is about, which `subject` returns. This is cheaper to explore.
+    /// is about, which `subject` returns. If it is the only guard, this is cheaper to explore.
     ///
     /// Use it for a perfect failure detector, whose report on a node is possible only while that
     /// node is down. Unlike other inputs, its reports are repeated after faults stop, so liveness may
     /// depend on them. An input that `guard` would also admit if the node were up is not a report.
-    ///
-    /// # Panics
-    /// If the scenario already has an input guard.
     #[doc(alias = "failure detector")]
-    #[track_caller]
     pub fn input_guard_about(
-        self,
-        subject: fn(&P::Input) -> NodeId,
-        guard: fn(&P::Input, &Node<P>) -> bool,
+        mut self,
+        subject: impl Fn(&P::Input) -> NodeId + Send + Sync + 'static,
+        guard: impl Fn(&P::Input, &Node<P>) -> bool + Send + Sync + 'static,
     ) -> Self {
-        self.with_guard(InputGuard::About(subject, guard))
+        self.input_guards.push(InputGuard::About(
+            user_fn!(subject as fn(&P::Input) -> NodeId),
+            user_fn!(guard as fn(&P::Input, &Node<P>) -> bool),
+        ));
+        self
     }
 
     /// Like [`input_guard`](Scenario::input_guard), but `guard` sees the global state, including
     /// the messages in flight. This is more expensive to explore.
     ///
     /// On [set links](Links::Set), every message that was ever sent is in flight.
-    ///
-    /// # Panics
-    /// If the scenario already has an input guard.
-    #[track_caller]
-    pub fn global_input_guard(self, guard: fn(&World<P>, NodeId, &P::Input) -> bool) -> Self {
-        self.with_guard(InputGuard::World(guard))
-    }
-
-    /// Removes the input guard, if there is one.
-    pub fn without_input_guard(mut self) -> Self {
-        self.input_guard = None;
+    pub fn global_input_guard(
+        mut self,
+        guard: impl Fn(&World<P>, NodeId, &P::Input) -> bool + Send + Sync + 'static,
+    ) -> Self {
+        self.input_guards
+            .push(InputGuard::World(user_fn!(guard as fn(&World<P>, NodeId, &P::Input) -> bool)));
         self
     }
 
-    #[track_caller]
-    fn with_guard(mut self, guard: InputGuard<P>) -> Self {
-        assert!(
-            self.input_guard.is_none(),
-            "the scenario `{}` already has an input guard: join the conditions in one guard, or \
-             call `without_input_guard` to replace it",
-            self.name
-        );
-        self.input_guard = Some(guard);
+    /// Removes all input guards.
+    pub fn without_input_guard(mut self) -> Self {
+        self.input_guards.clear();
         self
     }
 }
@@ -236,13 +229,13 @@ impl<P: Protocol> Scenario<P> {
     pub fn timers_wait_for(
         mut self,
         description: &str,
-        of: fn(&P::Timer) -> bool,
-        awaits: fn(NodeId, &InFlightRef<'_, P>) -> bool,
+        of: impl Fn(&P::Timer) -> bool + Send + Sync + 'static,
+        awaits: impl Fn(NodeId, &InFlightRef<'_, P>) -> bool + Send + Sync + 'static,
     ) -> Self {
         self.timing_assumptions.push(TimingAssumption {
-            sentence: intern(description),
-            of,
-            awaits,
+            description: intern(description),
+            of: user_fn!(of as fn(&P::Timer) -> bool),
+            awaits: user_fn!(awaits as fn(NodeId, &InFlightRef<'_, P>) -> bool),
         });
         self
     }
@@ -271,10 +264,15 @@ impl<P: Protocol> Scenario<P> {
     /// `.timer("elections", |timer| *timer == Timer::Election, TimerBound::Times(2))`.
     ///
     /// For an example, see [chapter 1 of the guide](crate::guide::chapter_1).
-    pub fn timer(mut self, name: &str, of: fn(&P::Timer) -> bool, firing: TimerBound) -> Self {
+    pub fn timer(
+        mut self,
+        name: &str,
+        of: impl Fn(&P::Timer) -> bool + Send + Sync + 'static,
+        firing: TimerBound,
+    ) -> Self {
         self.timers.push(TimerRule {
             name: name.to_string(),
-            of: self.countable_timers(of),
+            of: self.countable_timers(user_fn!(of as fn(&P::Timer) -> bool)),
             firing,
         });
         self
@@ -287,21 +285,22 @@ impl<P: Protocol> Scenario<P> {
         self
     }
 
-    /// Sets the state constraint, like TLC's `CONSTRAINT`. `description` describes it in reports.
+    /// Adds a state constraint, like TLC's `CONSTRAINT`. `description` describes it in reports.
     ///
     /// A global state for which `predicate` returns `false` is checked for safety, but is
     /// neither counted nor expanded. A simulated run ends in such a state. As in TLC, liveness is not
     /// checked from there, so an obligation that opens only there makes `responds` vacuous.
     ///
-    /// # Panics
-    /// If the scenario already has a state constraint. Join the conditions with `&&`.
+    /// With several constraints, of either kind, a state must satisfy all of them.
     #[doc(alias("state constraint", "within_boundary"))]
-    #[track_caller]
-    pub fn constraint(self, description: &str, predicate: fn(&P, &World<P>) -> bool) -> Self {
-        self.with_constraint(StateConstraint {
-            sentence: intern(description),
-            within: ConstraintPredicate::World(predicate),
-        })
+    pub fn constraint(
+        self,
+        description: &str,
+        predicate: impl Fn(&P, &World<P>) -> bool + Send + Sync + 'static,
+    ) -> Self {
+        let predicate =
+            ConstraintPredicate::World(user_fn!(predicate as fn(&P, &World<P>) -> bool));
+        self.with_constraint(description, predicate)
     }
 
     /// Like [`constraint`](Scenario::constraint), but `predicate` must hold for each node separately.
@@ -310,37 +309,24 @@ impl<P: Protocol> Scenario<P> {
     /// A transition system is a single node: `|_, _, node| node.state < 9`.
     ///
     /// For an example, see [`Checked`](crate::testing::Checked#example).
-    ///
-    /// # Panics
-    /// If the scenario already has a state constraint.
-    #[track_caller]
     pub fn node_constraint(
         self,
         description: &str,
-        predicate: fn(&P, NodeId, &Node<P>) -> bool,
+        predicate: impl Fn(&P, NodeId, &Node<P>) -> bool + Send + Sync + 'static,
     ) -> Self {
-        self.with_constraint(StateConstraint {
-            sentence: intern(description),
-            within: ConstraintPredicate::Nodes(predicate),
-        })
+        let predicate =
+            ConstraintPredicate::Nodes(user_fn!(predicate as fn(&P, NodeId, &Node<P>) -> bool));
+        self.with_constraint(description, predicate)
     }
 
-    /// Removes the state constraint, if there is one, for example to simulate beyond it.
+    /// Removes all state constraints, for example to simulate beyond them.
     pub fn without_constraint(mut self) -> Self {
-        self.constraint = None;
+        self.constraints.clear();
         self
     }
 
-    #[track_caller]
-    fn with_constraint(mut self, constraint: StateConstraint<P>) -> Self {
-        if let Some(StateConstraint { sentence: first, .. }) = self.constraint {
-            panic!(
-                "the scenario `{}` already has the state constraint \"{first}\": join it with \
-                 \"{}\" in one constraint, or call `without_constraint` to replace it",
-                self.name, constraint.sentence
-            );
-        }
-        self.constraint = Some(constraint);
+    fn with_constraint(mut self, description: &str, predicate: ConstraintPredicate<P>) -> Self {
+        self.constraints.push(StateConstraint { description: intern(description), predicate });
         self
     }
 
@@ -354,8 +340,15 @@ impl<P: Protocol> Scenario<P> {
     /// `true`, and continues from there.
     ///
     /// This can find deep bugs. It skips all other paths, so finding none is inconclusive.
-    pub fn waypoint(mut self, description: &str, reached: fn(&P, &Nodes<P>) -> bool) -> Self {
-        self.waypoints.push(Waypoint { sentence: intern(description), reached });
+    pub fn waypoint(
+        mut self,
+        description: &str,
+        reached: impl Fn(&P, &Nodes<P>) -> bool + Send + Sync + 'static,
+    ) -> Self {
+        self.waypoints.push(Waypoint {
+            sentence: intern(description),
+            reached: user_fn!(reached as fn(&P, &Nodes<P>) -> bool),
+        });
         self
     }
 }

@@ -17,13 +17,12 @@ impl<P: Protocol> Scenario<P> {
     /// times, or stay silent. It cannot forge the sender. It runs no handlers, takes no inputs and
     /// does not crash. After faults stop, it is silent.
     ///
-    /// Invariants and goals added before this call see it as a node that has always been down.
-    /// Those added later can distinguish it from the [`honest`](crate::byzantine::honest) nodes.
+    /// Invariants, goals, constraints and input guards added before this call see it as a node that
+    /// has always been down. Those added later can distinguish it from the [`honest`](crate::byzantine::honest) nodes.
     ///
     /// # Panics
     /// If a node is outside the cluster or listed twice, or if the scenario already has Byzantine
-    /// nodes or connections. Also if it has a state constraint, a waypoint, an input guard, a timing
-    /// assumption or generated requests: add those after this call.
+    /// nodes or connections. Also if its simulation generates requests: add those after this call.
     #[doc(alias("byzantine", "equivocation"))]
     #[track_caller]
     pub fn with_byzantine(
@@ -50,6 +49,7 @@ impl<P: Protocol> Scenario<P> {
             ("with_byzantine", "Byzantine nodes"),
             |honest| WithByzantine { honest, byzantine: by_node },
             |world| World { nodes: nodes_in(&world.nodes), mail: world.mail.clone() },
+            |message| Some(message),
         )
     }
 

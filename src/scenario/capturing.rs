@@ -1,25 +1,73 @@
-//! Detects invariants and goals whose closures capture variables.
+//! Lists the functions of a scenario, and detects closures that capture variables.
 
 use crate::protocol::Protocol;
-use crate::scenario::goal::Goal;
-use crate::scenario::{FunctionId, Invariant};
+use crate::scenario::text::intern;
+use crate::scenario::{ConstraintPredicate, FunctionId, InputGuard, Scenario};
 
-/// An invariant or a goal that captures a value. No file records the value, so results from another
-/// process may be for a different one, and must not be used.
+/// A function with the name by which a message refers to it.
+pub(crate) type NamedFunction<'a> = (&'a str, FunctionId);
+
+impl<P: Protocol> Scenario<P> {
+    /// Returns the functions that decide which steps are possible.
+    pub(crate) fn rule_functions(&self) -> Vec<NamedFunction<'_>> {
+        let mut all = Vec::new();
+        for constraint in &self.constraints {
+            let id = match &constraint.predicate {
+                ConstraintPredicate::World(predicate) => predicate.id,
+                ConstraintPredicate::Nodes(predicate) => predicate.id,
+            };
+            all.push((constraint.description, id));
+        }
+        for guard in &self.input_guards {
+            match guard {
+                InputGuard::Nodes(guard) => all.push(("input_guard", guard.id)),
+                InputGuard::About(subject, guard) => {
+                    all.extend([subject.id, guard.id].map(|id| ("input_guard_about", id)));
+                }
+                InputGuard::World(guard) => all.push(("global_input_guard", guard.id)),
+            }
+        }
+        for assumption in &self.timing_assumptions {
+            let ids = [assumption.of.id, assumption.awaits.id];
+            all.extend(ids.map(|id| (assumption.description, id)));
+        }
+        all.extend(self.timers.iter().map(|rule| (rule.name.as_str(), rule.of.id())));
+        all
+    }
+
+    fn common_functions(&self) -> Vec<NamedFunction<'_>> {
+        let invariants = self.invariants.iter().map(|it| (it.name, it.predicate));
+        let goals = self.goals.iter().map(|goal| (goal.name, goal.predicate));
+        invariants.chain(goals).chain(self.rule_functions()).collect()
+    }
+
+    /// Returns the functions on which the result of a search depends.
+    pub(crate) fn searched_functions(&self) -> Vec<NamedFunction<'_>> {
+        let mut all = self.common_functions();
+        all.extend(self.waypoints.iter().map(|point| (point.sentence, point.reached.id)));
+        all
+    }
+
+    /// Returns the functions on which the result of a simulation depends.
+    pub(crate) fn simulated_functions(&self) -> Vec<NamedFunction<'_>> {
+        let mut all = self.common_functions();
+        all.extend(self.simulation.progress.iter().map(|goal| (goal.name, goal.predicate)));
+        all
+    }
+}
+
+/// A function that captures a value. No file records the value, so results from another process may
+/// be for a different one, and must not be used.
 #[derive(Clone, Copy)]
 pub(crate) struct Capture {
     name: &'static str,
 }
 
 impl Capture {
-    /// Returns the first of the invariants and goals that captures a value.
-    pub(crate) fn find<P: Protocol>(
-        invariants: &[Invariant<P>],
-        goals: &[Goal<P>],
-    ) -> Option<Capture> {
-        let invariants = invariants.iter().map(|invariant| (invariant.name, invariant.predicate));
-        let mut predicates = invariants.chain(goals.iter().map(|goal| (goal.name, goal.predicate)));
-        predicates.find(|(_, id)| *id == FunctionId::Capturing).map(|(name, _)| Capture { name })
+    /// Returns the first of the functions that captures a value.
+    pub(crate) fn find(functions: &[NamedFunction<'_>]) -> Option<Capture> {
+        let (name, _) = functions.iter().find(|(_, id)| *id == FunctionId::Capturing)?;
+        Some(Capture { name: intern(name) })
     }
 
     /// Returns the error message for an attempt to use `feature`.

@@ -3,8 +3,8 @@
 use crate::protocol::{ClientId, Protocol};
 use crate::scenario::goal::GoalCondition;
 use crate::scenario::sampled_inputs::SEARCH_STREAMS;
-use crate::scenario::{Goal, Scenario, To};
-use crate::util::lists::distinct;
+use crate::scenario::{Goal, Scenario, SimulationConfig, To};
+use crate::util::lists::{distinct, map_vec};
 
 /// How many inputs of a strategy stand for all that a client may send.
 const EXAMPLES: u32 = 4;
@@ -21,13 +21,50 @@ pub(crate) enum ClientRule {
     Waits,
 }
 
+/// What the functions on events of a typed scenario are for. Only its simulated cluster calls them,
+/// so the type-erased scenario has this in their place.
+#[derive(Clone, Debug)]
+pub(crate) struct EventUse {
+    pub(crate) client_rule: ClientRule,
+    /// The names of the [counters](crate::simulate::SimulationConfig::counts()).
+    pub(crate) counts: Vec<&'static str>,
+}
+
 impl<P: Protocol> Scenario<P> {
     pub(crate) fn client_rule(&self) -> ClientRule {
+        if let Some(typed) = &self.typed_events {
+            return typed.client_rule;
+        }
         match (self.protocol.awaited_answers(), self.simulation.answered) {
             (Some(_), _) => ClientRule::Waits,
             (None, Some(_)) => ClientRule::Retries,
             (None, None) => ClientRule::Continues,
         }
+    }
+
+    /// Returns the names of the counters of events.
+    pub(crate) fn count_names(&self) -> Vec<&'static str> {
+        match &self.typed_events {
+            Some(typed) => typed.counts.clone(),
+            None => map_vec(&self.simulation.counts, |(name, _)| *name),
+        }
+    }
+
+    /// Resets the settings of simulation, apart from the progress goal.
+    pub(crate) fn keep_only_progress_goal(&mut self) {
+        let progress = self.simulation.progress.take();
+        self.simulation = SimulationConfig { progress, ..SimulationConfig::default() };
+        if let Some(typed) = &mut self.typed_events {
+            typed.counts.clear();
+            if typed.client_rule == ClientRule::Retries {
+                typed.client_rule = ClientRule::Continues;
+            }
+        }
+    }
+
+    /// Whether simulated clients wait for answers.
+    pub(crate) fn awaits_answers(&self) -> bool {
+        self.client_rule() != ClientRule::Continues
     }
 
     /// Whether simulated clients wait for each answer, and never retry.

@@ -39,15 +39,14 @@ impl<P: Protocol> Scenario<P> {
     /// Simulation injects any number of resets unless `resets` is 0. [`Faults::ANY`] also removes the
     /// limit in exploration.
     ///
-    /// This replaces [`links`](Scenario::links). Call it last, so that invariants, goals and timer
-    /// bounds can use the protocol's own types.
+    /// This replaces [`links`](Scenario::links). Call it last, so that invariants, goals, constraints,
+    /// input guards and timer bounds can use the protocol's own types.
     ///
     /// For an example, see [`links`](Scenario::links).
     ///
     /// # Panics
     /// If the scenario has Byzantine nodes or connections, or checks a transition system, an async
-    /// service or a real program. Also if it already has a state constraint, a waypoint, an input
-    /// guard, a timing assumption or generated requests: add those after this call.
+    /// service or a real program. Also if its simulation generates requests: add those after this call.
     #[doc(alias("reset", "sockets"))]
     #[track_caller]
     pub fn with_tcp(self, resets: u16) -> Scenario<WithConnections<P>> {
@@ -85,7 +84,8 @@ impl<P: Protocol> Scenario<P> {
         }
 
         let wrap = |inner| WithConnections::new(inner, is_tcp);
-        let mut scenario = self.wrapped((method, "connections"), wrap, inner_world);
+        let mut scenario =
+            self.wrapped((method, "connections"), wrap, inner_world, |segment| segment.message());
         scenario.links = Links::Fifo;
         scenario.timers.push(TimerRule {
             name: RESETS.to_string(),
@@ -201,7 +201,7 @@ impl<P: Protocol> Scenario<P> {
         connections.buffered(owner, state).iter().any(|&(from, to, ref message)| {
             // A node that reconnects at once would hold the timers back for the whole outage.
             (to == owner || buffers == Buffers::All && !connections.status(state, to).is_retrying)
-                && self.rules().awaits(rule, me, &InFlightRef { from, to, message })
+                && self.awaits(rule, me, &InFlightRef { from, to, message })
         })
     }
 

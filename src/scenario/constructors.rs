@@ -30,7 +30,7 @@ impl<P: Protocol> Scenario<P> {
             timers: Vec::new(),
             timing_assumptions: Vec::new(),
             scripts: Vec::new(),
-            input_guard: None,
+            input_guards: Vec::new(),
             faults: Faults::NONE,
             may_crash: None,
             lost_only_when_down: false,
@@ -38,10 +38,11 @@ impl<P: Protocol> Scenario<P> {
             invariants: Vec::new(),
             goals: Vec::new(),
             depth: None,
-            constraint: None,
+            constraints: Vec::new(),
             prefix: None,
             waypoints: Vec::new(),
             simulation: SimulationConfig::default(),
+            typed_events: None,
         }
     }
 }
@@ -50,8 +51,7 @@ impl<T: Transitions> Scenario<T> {
     /// Creates a scenario of a transition system. Its simulated runs have no faults: each step is a
     /// random enabled action.
     pub fn of(name: &str, system: T) -> Scenario<T> {
-        let mut scenario = Scenario::new(name, system, 1).names(&[""]);
-        scenario.simulation.kinds = FaultKinds::NONE;
-        scenario
+        let config = SimulationConfig::default().fault_kinds(FaultKinds::NONE).repeats(false);
+        Scenario::new(name, system, 1).names(&[""]).simulation(config)
     }
 }

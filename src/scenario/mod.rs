@@ -2,7 +2,7 @@
 //!
 //! - `constructors`: the defaults; `builder`: the builder methods.
 //! - `validate`: rejects inconsistent settings.
-//! - `rules`: timer bounds, input guards, clocks and state constraints.
+//! - `rules`: timer bounds, clocks and state constraints; `guards`: when an input may be sent.
 //! - `budget`: how many faults and timeouts exploration allows.
 //! - `bounds`: the bounds and assumptions, as reports state them.
 //! - `invariant`, `goal`: what must hold and be reached.
@@ -13,7 +13,8 @@
 //! - `acceptance`: the property that a scripted input is accepted again then.
 //! - `simulation`: the fault and workload settings of a simulation; `clients`: what its clients send next.
 //! - `sampled_inputs`: which inputs of a strategy a run and a search get.
-//! - `byzantine`, `connections`: the wrappers of a protocol; `wrapped`: what they share.
+//! - `byzantine`, `connections`: the wrappers of a protocol; `wrapped`: what they share;
+//!   `lifted`: converts rules for them, and for type erasure.
 //! - `cuts`: the links that stay cut after faults stop.
 //! - `failure`: a violation, with its cause and the faults and settings that it depends on.
 //! - `verdict`: the result of a check; `facts`: the notes that qualify it; `unreplayable`: a
@@ -23,7 +24,7 @@
 //! - `states`: the builder methods for transition systems; `temporal`: their liveness properties;
 //!   `step_monitor`: the properties of their steps.
 //! - `audit`: goals that only a whole simulated run can decide.
-//! - `function_id`: identifies functions across runs; `text`: interns names and descriptions.
+//! - `text`: interns names and descriptions.
 
 // Rustdoc lists methods in the order of their modules.
 mod constructors;
@@ -46,9 +47,10 @@ pub(crate) mod facts;
 pub(crate) mod failure;
 #[cfg(feature = "stateright")]
 mod from_stateright;
-pub(crate) mod function_id;
 mod goal;
+mod guards;
 pub(crate) mod incremental;
+pub(crate) mod lifted;
 mod monitor;
 pub(crate) mod rebuilding;
 pub(crate) mod recovery;
@@ -69,9 +71,11 @@ mod wrapped;
 
 mod closures;
 
+pub(crate) use crate::util::function_id::FunctionId;
 pub(crate) use budget::{Bound, BudgetUsage, Faults, TimerBound};
+pub(crate) use clients::EventUse;
 pub(crate) use failure::{CheckResult, Failure, Reason};
-pub(crate) use function_id::FunctionId;
+pub(crate) use guards::InputGuard;
 pub(crate) use incremental::CheckFactory;
 pub(crate) use invariant::{
     DETERMINISTIC, Invariant, InvariantKind, MonitorState, NO_PANIC, NodesFn, Scope, Violation,
@@ -88,10 +92,8 @@ use crate::scenario::invariant::Goal;
 use crate::util::lists::distinct;
 use crate::util::names::choose_among;
 
-pub use rules::{
-    ClientScript, Clocks, ConstraintPredicate, InputGuard, StateConstraint, TimerRule, Timers,
-    TimingAssumption, To, Waypoint,
-};
+pub(crate) use rules::{ClientScript, ConstraintPredicate, StateConstraint, TimingAssumption};
+pub use rules::{Clocks, TimerRule, Timers, To, Waypoint};
 
 /// A system to check: a protocol, a cluster, a workload, the allowed faults, invariants, goals and
 /// bounds.
@@ -100,9 +102,8 @@ pub use rules::{
 /// and configure it with the builder methods. Then call [`check`](Scenario::check).
 /// The [crate documentation](crate) has an example.
 ///
-/// Invariants, goals and mappings can [capture variables](Invariant#capturing-variables).
-/// Constraints, input guards and timer bounds are function pointers. A constraint receives the
-/// protocol value, so put its parameters there.
+/// Constraints, input guards and timer bounds are closures. Invariants, goals and mappings can
+/// [capture variables](Invariant#capturing-variables) too.
 #[doc(alias("CheckerBuilder", "ActorModel"))]
 #[derive(Clone, Debug)]
 pub struct Scenario<P: Protocol> {
@@ -120,26 +121,21 @@ pub struct Scenario<P: Protocol> {
     /// The number of nodes.
     pub nodes: usize,
     /// The smallest cluster that the shrinker may try.
-    #[doc(hidden)]
-    pub min_nodes: usize,
+    pub(crate) min_nodes: usize,
     /// The names of the nodes in traces and diagrams. Unnamed nodes are `n0`, `n1`, …
     pub names: Vec<&'static str>,
     /// The delivery guarantees of the network.
     pub links: Links,
     /// Set by [`Scenario::keep_timer_delays`].
-    #[doc(hidden)]
-    pub keeps_timer_delays: bool,
+    pub(crate) keeps_timer_delays: bool,
     /// Bounds on timeouts in exploration. A timer without a rule fires any number of times.
     pub timers: Vec<TimerRule<P>>,
     /// Timing assumptions; see [`Scenario::timers_wait_for`].
-    #[doc(hidden)]
-    pub timing_assumptions: Vec<TimingAssumption<P>>,
+    pub(crate) timing_assumptions: Vec<TimingAssumption<P>>,
     /// The client scripts. Each client sends its inputs in order, concurrently with the others.
-    #[doc(hidden)]
-    pub scripts: Vec<ClientScript<P>>,
-    /// The input guard, if any; see [`Scenario::input_guard`].
-    #[doc(hidden)]
-    pub input_guard: Option<InputGuard<P>>,
+    pub(crate) scripts: Vec<ClientScript<P>>,
+    /// The input guards; see [`Scenario::input_guard`].
+    pub(crate) input_guards: Vec<InputGuard<P>>,
     /// The fault budget of exploration. It also sets the default kinds of fault in simulation.
     pub faults: Faults,
     /// The nodes that may crash; all of them if `None`.
@@ -154,16 +150,16 @@ pub struct Scenario<P: Protocol> {
     pub goals: Vec<Goal<P>>,
     /// The maximum depth of exploration; unlimited if `None`.
     pub depth: Option<u32>,
-    /// The state constraint, if any; see [`Scenario::constraint`].
-    #[doc(hidden)]
-    pub constraint: Option<StateConstraint<P>>,
+    /// The state constraints; see [`Scenario::constraint`].
+    pub(crate) constraints: Vec<StateConstraint<P>>,
     /// A description and a list of steps. Exploration starts after these steps.
     pub prefix: Option<(&'static str, Vec<Step<P>>)>,
     /// Intermediate targets of exploration; see [`Scenario::waypoint`].
     pub waypoints: Vec<Waypoint<P>>,
     /// The fault and workload settings of simulation.
-    #[doc(hidden)]
-    pub simulation: SimulationConfig<P>,
+    pub(crate) simulation: SimulationConfig<P>,
+    /// Set if the protocol's type is erased.
+    pub(crate) typed_events: Option<EventUse>,
 }
 
 /// # Inspecting a scenario
@@ -217,10 +213,14 @@ impl<P: Protocol> Scenario<P> {
         }
     }
 
-    /// Returns the settings of simulation. To change one, pass a modified clone to
-    /// [`simulation`](Scenario::simulation).
+    /// Returns the settings of simulation.
     pub fn simulation_config(&self) -> &SimulationConfig<P> {
         &self.simulation
+    }
+
+    /// Returns the settings of simulation, to change one of them.
+    pub fn simulation_config_mut(&mut self) -> &mut SimulationConfig<P> {
+        &mut self.simulation
     }
 
     /// Returns the invariant called `name`.
@@ -309,11 +309,6 @@ impl<P: Protocol> Scenario<P> {
         self.has_invariant(InvariantKind::World) || self.quiescent_invariant().is_some()
     }
 
-    /// Whether the input guard reads the messages in flight.
-    pub(crate) fn guard_reads_messages(&self) -> bool {
-        matches!(self.input_guard, Some(InputGuard::World(_)))
-    }
-
     /// Returns the name of the first invariant that is checked only in quiescent states.
     pub(crate) fn quiescent_invariant(&self) -> Option<&'static str> {
         let waits = |invariant: &&Invariant<P>| match invariant.kind() {
@@ -375,13 +370,6 @@ impl<P: Protocol> Scenario<P> {
         self.simulation.generates_requests() && self.scripts.is_empty()
     }
 
-    /// Whether the state constraint reads the global state.
-    pub(crate) fn has_global_constraint(&self) -> bool {
-        let constraint = self.constraint.as_ref();
-        constraint
-            .is_some_and(|constraint| matches!(constraint.within, ConstraintPredicate::World(_)))
-    }
-
     /// Returns an empty outbox for exploration. It discards timer delays unless a check needs them,
     /// so that states which differ only in delays are merged.
     pub(crate) fn outbox(&self) -> Outbox<P> {
@@ -390,7 +378,7 @@ impl<P: Protocol> Scenario<P> {
         };
         let mut out = Outbox::new(self.nodes);
         out.keeps_delays = self.keeps_timer_delays || self.invariants.iter().any(is_timed);
-        out.constraint = self.constraint_predicate();
+        self.constrain(&mut out);
         out
     }
 
@@ -412,10 +400,8 @@ impl<P: Protocol> Scenario<P> {
         self.faults.crashes = self.faults.crashes.max(needed);
         self.faults.restarts = self.faults.restarts.max(needed);
         self.faults.wipes = count(Act::Wiped);
-        if self.has_explicit_kinds() {
-            self.simulation.kinds =
-                FaultKinds { crashes: true, wipes: false, ..self.simulation.kinds };
-            self.simulation.named = true;
+        if let Some(kinds) = &mut self.simulation.kinds {
+            (kinds.crashes, kinds.wipes) = (true, false);
         }
     }
 

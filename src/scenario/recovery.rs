@@ -1,6 +1,6 @@
 //! The assumptions under which recovery is checked.
 
-use crate::protocol::{Links, Node, NodeId, Protocol, Span};
+use crate::protocol::{Links, Protocol, Span};
 use crate::scenario::Scenario;
 use crate::scenario::cuts::CutRule;
 use crate::scenario::facts::InFlightLoss;
@@ -106,16 +106,6 @@ impl<P: Protocol> Scenario<P> {
         let mut scenario = self.clone();
         scenario.invariants[index].recovery_rules_mut("drift").judges_drift = true;
         Some(scenario)
-    }
-
-    /// Whether an input reports that `subject` is down: the guard admits it, and would not if that
-    /// node were up.
-    pub(crate) fn is_report(&self, input: &P::Input, subject: NodeId, node: &Node<P>) -> bool {
-        let admits = |node: &Node<P>| self.rules().guard_allows_about(input, node);
-        !node.up
-            && self.input_subject(input) == Some(subject)
-            && admits(node)
-            && !admits(&Node { up: true, ..node.clone() })
     }
 
     /// Returns an omission if the invariant `only`, or any, must hold despite a loss that only drops

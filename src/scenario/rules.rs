@@ -1,32 +1,16 @@
-//! The rules of a scenario: timer bounds, input guards, clocks, constraints and waypoints.
+//! The rules of a scenario: timer bounds, timing assumptions, clocks, constraints and waypoints.
 
 use std::fmt::{self, Debug};
-use std::sync::Arc;
 
-pub use crate::protocol::cluster::ConstraintPredicate;
-use crate::protocol::{InFlightRef, Node, NodeId, Nodes, Protocol, Rules, Span, Units, World};
+pub(crate) use crate::protocol::cluster::ConstraintPredicate;
+use crate::protocol::{InFlightRef, Node, NodeId, Nodes, Outbox, Protocol, Span, Units, World};
 use crate::scenario::{Scenario, TimerBound};
+use crate::util::function_id::{FunctionId, UserFn};
+use crate::util::lists::map_vec;
 
-/// An input guard: the condition under which a client may send an input.
-#[derive(Clone)]
-pub enum InputGuard<P: Protocol> {
-    /// Reads all nodes; see [`Scenario::input_guard`].
-    Nodes(fn(&Nodes<P>, NodeId, &P::Input) -> bool),
-    /// Reads the node that the input is about; see [`Scenario::input_guard_about`].
-    About(fn(&P::Input) -> NodeId, fn(&P::Input, &Node<P>) -> bool),
-    /// Reads the global state; see [`Scenario::global_input_guard`].
-    World(fn(&World<P>, NodeId, &P::Input) -> bool),
-}
-
-impl<P: Protocol> Debug for InputGuard<P> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            InputGuard::Nodes(_) => "given all nodes",
-            InputGuard::About(..) => "given the node they are about",
-            InputGuard::World(_) => "given the global state",
-        })
-    }
-}
+pub(crate) type TimerFn<P> = UserFn<dyn Fn(&<P as Protocol>::Timer) -> bool + Send + Sync>;
+type AwaitsFn<P> = UserFn<dyn Fn(NodeId, &InFlightRef<'_, P>) -> bool + Send + Sync>;
+type ReachedFn<P> = UserFn<dyn Fn(&P, &Nodes<P>) -> bool + Send + Sync>;
 
 /// A bound on timeouts in exploration; see [`Scenario::timer`].
 #[derive(Clone)]
@@ -39,9 +23,6 @@ pub struct TimerRule<P: Protocol> {
     pub firing: TimerBound,
 }
 
-/// A predicate on timers that wraps one of another protocol.
-type TimerPredicate<P> = Arc<dyn Fn(&<P as Protocol>::Timer) -> bool + Send + Sync>;
-
 /// Which timers a rule counts.
 #[derive(Clone)]
 pub enum Timers<P: Protocol> {
@@ -49,9 +30,8 @@ pub enum Timers<P: Protocol> {
     Like(fn(&P::Timer) -> bool),
     /// Exactly this timer.
     Exactly(P::Timer),
-    /// The timers for which a wrapped predicate returns `true`.
-    #[doc(hidden)]
-    Seen(TimerPredicate<P>),
+    /// The timers for which the closure of [`Scenario::timer`] returns `true`.
+    Matching(TimerFn<P>),
 }
 
 impl<P: Protocol> Timers<P> {
@@ -60,27 +40,35 @@ impl<P: Protocol> Timers<P> {
         match self {
             Timers::Like(matches) => matches(timer),
             Timers::Exactly(name) => name == timer,
-            Timers::Seen(matches) => matches(timer),
+            Timers::Matching(matches) => matches(timer),
+        }
+    }
+
+    pub(crate) fn id(&self) -> FunctionId {
+        match self {
+            Timers::Like(matches) => FunctionId::at(*matches as usize),
+            Timers::Exactly(_) => FunctionId::Untracked,
+            Timers::Matching(matches) => matches.id,
         }
     }
 }
 
 /// A timing assumption; see [`Scenario::timers_wait_for`].
-#[derive(Clone)]
-pub struct TimingAssumption<P: Protocol> {
-    /// The description, which is printed with every verdict.
-    pub sentence: &'static str,
+#[derive(Clone, Debug)]
+pub(crate) struct TimingAssumption<P: Protocol> {
+    /// It is printed with every verdict.
+    pub(crate) description: &'static str,
     /// Selects the timers that have to wait.
-    pub of: fn(&P::Timer) -> bool,
+    pub(crate) of: TimerFn<P>,
     /// Returns whether the timers of a node wait for this message in flight.
-    pub awaits: fn(NodeId, &InFlightRef<'_, P>) -> bool,
+    pub(crate) awaits: AwaitsFn<P>,
 }
 
 /// The script of one client; see [`Scenario::client`].
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct ClientScript<P: Protocol> {
+pub(crate) struct ClientScript<P: Protocol> {
     /// The inputs in order, each with its target.
-    pub inputs: Vec<(To, P::Input)>,
+    pub(crate) inputs: Vec<(To, P::Input)>,
 }
 
 /// The target of a client's input.
@@ -123,19 +111,11 @@ impl Clocks {
 }
 
 /// A state constraint; see [`Scenario::constraint`].
-#[derive(Clone)]
-pub struct StateConstraint<P: Protocol> {
-    /// The description, which is printed with every verdict.
-    pub sentence: &'static str,
-    /// The predicate.
-    pub within: ConstraintPredicate<P>,
-}
-
-impl<P: Protocol> StateConstraint<P> {
-    /// Returns whether `world` satisfies the constraint.
-    pub fn includes(&self, protocol: &P, world: &World<P>) -> bool {
-        self.within.includes(protocol, world)
-    }
+#[derive(Clone, Debug)]
+pub(crate) struct StateConstraint<P: Protocol> {
+    /// It is printed with every verdict.
+    pub(crate) description: &'static str,
+    pub(crate) predicate: ConstraintPredicate<P>,
 }
 
 /// An intermediate target of exploration; see [`Scenario::waypoint`].
@@ -144,80 +124,29 @@ pub struct Waypoint<P: Protocol> {
     /// The description in reports.
     pub sentence: &'static str,
     /// Returns whether the nodes have reached the waypoint.
-    pub reached: fn(&P, &Nodes<P>) -> bool,
+    pub reached: ReachedFn<P>,
 }
 
-impl<P: Protocol> Rules<P> for Scenario<P> {
-    fn configured(&self, like: &P) -> P {
-        like.clone()
-    }
-
-    fn is_held_back(&self, assumption: usize, timer: &P::Timer) -> bool {
+impl<P: Protocol> Scenario<P> {
+    /// Whether the timing assumption with this index applies to `timer`.
+    pub(crate) fn is_held_back(&self, assumption: usize, timer: &P::Timer) -> bool {
         let is_timeout = !self.is_fault_timer(timer) && !self.protocol.is_work(timer);
         is_timeout && (self.timing_assumptions[assumption].of)(timer)
     }
 
-    fn awaits(&self, assumption: usize, me: NodeId, flight: &InFlightRef<'_, P>) -> bool {
+    /// Whether that assumption makes the timers of node `me` wait for `flight`.
+    pub(crate) fn awaits(
+        &self,
+        assumption: usize,
+        me: NodeId,
+        flight: &InFlightRef<'_, P>,
+    ) -> bool {
         (self.timing_assumptions[assumption].awaits)(me, flight)
     }
 
-    fn input_subject(&self, input: &P::Input) -> Option<NodeId> {
-        let Some(InputGuard::About(subject, _)) = self.input_guard else { return None };
-        Some(subject(input))
-    }
-
-    fn guard_allows_about(&self, input: &P::Input, node: &Node<P>) -> bool {
-        let Some(InputGuard::About(_, guard)) = self.input_guard else {
-            unreachable!("the input guard is not about one node")
-        };
-        guard(input, node)
-    }
-
-    fn guard_allows(&self, world: &World<P>, me: NodeId, input: &P::Input) -> bool {
-        match self.input_guard {
-            None => true,
-            Some(InputGuard::About(subject, guard)) => {
-                world.nodes.get(subject(input).index()).is_some_and(|node| guard(input, node))
-            }
-            Some(InputGuard::Nodes(guard)) => guard(&world.nodes, me, input),
-            Some(InputGuard::World(guard)) => guard(world, me, input),
-        }
-    }
-
-    fn is_at(&self, waypoint: usize, nodes: &Nodes<P>) -> bool {
+    /// Whether `nodes` have reached the waypoint with this index.
+    pub(crate) fn is_at(&self, waypoint: usize, nodes: &Nodes<P>) -> bool {
         (self.waypoints[waypoint].reached)(&self.protocol, nodes)
-    }
-}
-
-impl<P: Protocol> Scenario<P> {
-    /// Returns the rules. A type-erased scenario uses those of its typed original.
-    #[inline]
-    pub(crate) fn rules(&self) -> &dyn Rules<P> {
-        self.protocol.rules().unwrap_or(self)
-    }
-
-    /// Returns the scenario with the protocol configuration of `like`.
-    pub(crate) fn configured(self, like: &P) -> Self {
-        // An adapted model equals its copy from a file, which cannot run.
-        if self.protocol.as_transitions().is_some() && self.protocol == *like {
-            return self;
-        }
-        Scenario { protocol: self.rules().configured(like), ..self }
-    }
-
-    /// Like [`Rules::input_subject`], unless an engine has removed the guard.
-    pub(crate) fn input_subject(&self, input: &P::Input) -> Option<NodeId> {
-        self.input_guard.as_ref().and_then(|_| self.rules().input_subject(input))
-    }
-
-    /// Like [`Rules::guard_allows`], unless an engine has removed the guard.
-    pub(crate) fn guard_allows(&self, world: &World<P>, me: NodeId, input: &P::Input) -> bool {
-        self.input_guard.is_none() || self.rules().guard_allows(world, me, input)
-    }
-
-    /// Returns the predicate of the state constraint, if there is one.
-    pub(crate) fn constraint_predicate(&self) -> Option<ConstraintPredicate<P>> {
-        self.constraint.as_ref().map(|constraint| constraint.within.clone())
     }
 
     /// Whether `rule` gives node `me` no turn, and only other nodes have clocks. The scenario may then
@@ -233,35 +162,47 @@ impl<P: Protocol> Scenario<P> {
         self.timers.iter().any(|rule| self.excludes_for_clock(rule, me) && rule.of.include(timer))
     }
 
-    /// Whether `node` satisfies the per-node constraint, if there is one.
-    pub(crate) fn includes_node(&self, me: NodeId, node: &Node<P>) -> bool {
-        match self.constraint_predicate() {
-            Some(ConstraintPredicate::Nodes(predicate)) => predicate(&self.protocol, me, node),
-            Some(ConstraintPredicate::World(_)) | None => true,
-        }
+    pub(crate) fn has_constraint(&self) -> bool {
+        !self.constraints.is_empty()
     }
 
-    /// Whether `world` satisfies the state constraint.
+    /// Whether a state constraint reads the global state.
+    pub(crate) fn has_global_constraint(&self) -> bool {
+        self.constraints.iter().any(|it| matches!(it.predicate, ConstraintPredicate::World(_)))
+    }
+
+    /// Describes all state constraints in one line.
+    pub(crate) fn describe_constraints(&self) -> String {
+        map_vec(&self.constraints, |constraint| constraint.description).join(", and ")
+    }
+
+    /// Whether `node` satisfies the constraints, if each is on single nodes. Otherwise only
+    /// [`includes`](Self::includes) applies them.
+    pub(crate) fn includes_node(&self, me: NodeId, node: &Node<P>) -> bool {
+        self.has_global_constraint()
+            || self.constraints.iter().all(|constraint| match &constraint.predicate {
+                ConstraintPredicate::Nodes(predicate) => predicate(&self.protocol, me, node),
+                ConstraintPredicate::World(_) => unreachable!("no constraint is global"),
+            })
+    }
+
+    /// Whether `world` satisfies all state constraints.
     pub(crate) fn includes(&self, world: &World<P>) -> bool {
-        self.constraint.as_ref().is_none_or(|constraint| constraint.includes(&self.protocol, world))
+        self.constraints.iter().all(|it| it.predicate.includes(&self.protocol, world))
+    }
+
+    /// Gives `out` the constraints of a transition system, whose `next` may panic outside them.
+    pub(crate) fn constrain(&self, out: &mut Outbox<P>) {
+        out.constraints.clear();
+        if self.has_constraint() && self.protocol.as_transitions().is_some() {
+            out.constraints.extend(self.constraints.iter().map(|it| it.predicate.clone()));
+        }
     }
 }
 
 impl<P: Protocol> Debug for TimerRule<P> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} {}", self.name, self.firing)
-    }
-}
-
-impl<P: Protocol> Debug for TimingAssumption<P> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.sentence)
-    }
-}
-
-impl<P: Protocol> Debug for StateConstraint<P> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.sentence)
     }
 }
 

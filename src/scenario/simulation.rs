@@ -19,20 +19,19 @@ pub type Count<P> = (&'static str, fn(&<P as Protocol>::Event) -> bool);
 #[doc(alias = "nemesis")]
 #[derive(Clone, Debug)]
 pub struct SimulationConfig<P: Protocol> {
-    /// The maximum length of the fault phase. Runs with a high request rate are shorter, down to a
-    /// sixth of this, so that they cost about as much to simulate as the others.
-    pub stormy: Span,
-    /// The maximum length of the recovery phase. It ends when the progress goal is reached. The
-    /// default is no [deadline](crate::simulate#deadlines).
-    pub healed: Span,
+    /// The maximum length of the fault phase, if [`lasts`](SimulationConfig::lasts) has set it. Runs
+    /// with a high request rate are shorter, down to a sixth of this, so that they cost about as much
+    /// to simulate as the others.
+    pub fault_phase: Option<Span>,
+    /// The maximum length of the recovery phase, if `lasts` has set it. The phase ends when the
+    /// progress goal is reached. The default is no [deadline](crate::simulate#deadlines).
+    pub recovery_phase: Option<Span>,
     /// The maximum number of steps in a run. A run that exceeds it is cut off, which makes the
     /// simulation inconclusive.
     pub steps: u64,
-    /// The kinds of fault that a run may inject.
-    pub kinds: FaultKinds,
-    /// Whether `kinds` was set by [`SimulationConfig::fault_kinds`]. If not, the kinds are derived from the
-    /// scenario; see [`Scenario::simulated_faults`].
-    pub named: bool,
+    /// The kinds of fault that a run may inject. If `None`, they are derived from the scenario; see
+    /// [`Scenario::simulated_faults`].
+    pub kinds: Option<FaultKinds>,
     /// How many nodes stay available despite faults. A hand-written plan must respect this too.
     pub keeps: MinAvailable,
     /// The maximum number of clients. Each run picks a random number up to this.
@@ -40,8 +39,8 @@ pub struct SimulationConfig<P: Protocol> {
     /// Generates the requests of clients. If `None`, they send the inputs given to
     /// [`Scenario::client`].
     pub request: Option<ClientRequest<P>>,
-    /// Whether a client starts again after its last input. If `None`, it does unless the kinds of
-    /// fault were set other than by [`SimulationConfig::fault_kinds`].
+    /// Whether a client starts again after its last input. If `None`, it does in
+    /// [`Scenario::simulate`], and [`Scenario::check`] has a rule of its own.
     pub repeats: Option<bool>,
     /// A random mix of operations, as an alternative to `request`.
     pub operations: Option<Operations<P>>,
@@ -55,15 +54,16 @@ pub struct SimulationConfig<P: Protocol> {
 
 /// The default length of each phase of a run.
 pub(crate) const DEFAULT_PHASE: Span = Span::seconds(20);
+/// The default limit on the steps of a run.
+pub(crate) const DEFAULT_STEPS: u64 = 20_000_000;
 
 impl<P: Protocol> Default for SimulationConfig<P> {
     fn default() -> Self {
         SimulationConfig {
-            stormy: DEFAULT_PHASE,
-            healed: DEFAULT_PHASE,
-            steps: 20_000_000,
-            kinds: FaultKinds::ALL,
-            named: false,
+            fault_phase: None,
+            recovery_phase: None,
+            steps: DEFAULT_STEPS,
+            kinds: None,
             keeps: MinAvailable::Nothing,
             clients: 3,
             request: None,
@@ -79,19 +79,26 @@ impl<P: Protocol> Default for SimulationConfig<P> {
 impl<P: Protocol> SimulationConfig<P> {
     /// Sets the maximum lengths of the fault phase and of the recovery phase. The default is 20
     /// seconds of virtual time each, and is [fitted to the timers](crate::simulate#time-scales) of a
-    /// model. Any other setting is used as it is, and is a deadline for the progress goal.
+    /// model. A setting is used as it is, and is a deadline for the progress goal.
     pub fn lasts(mut self, fault_phase: Span, recovery_phase: Span) -> Self {
-        self.stormy = fault_phase;
-        self.healed = recovery_phase;
+        self.fault_phase = Some(fault_phase);
+        self.recovery_phase = Some(recovery_phase);
         self
+    }
+
+    /// Whether the user has chosen the length of a phase, so that runs are not fitted.
+    pub(crate) fn has_given_length(&self) -> bool {
+        self.fault_phase.is_some() || self.recovery_phase.is_some()
+    }
+
+    /// Returns the maximum length of the fault phase, before any fitting.
+    pub(crate) fn max_fault_phase(&self) -> Span {
+        self.fault_phase.unwrap_or(DEFAULT_PHASE)
     }
 
     /// Sets the kinds of fault that a run may inject, regardless of the scenario's fault budget.
     pub fn fault_kinds(mut self, kinds: FaultKinds) -> Self {
-        self.kinds = kinds;
-        self.named = true;
-        // With `None`, setting the kinds would stop clients from repeating.
-        self.repeats.get_or_insert(true);
+        self.kinds = Some(kinds);
         self
     }
 
@@ -155,8 +162,8 @@ impl<P: Protocol> SimulationConfig<P> {
     /// A goal on observations must be observed in the recovery phase. A goal on nodes must hold
     /// after a step of that phase, or at its end.
     ///
-    /// A run fails only if it is stuck, unless [`Goal::within`] or a [`lasts`](Self::lasts) that differs
-    /// from the default sets a [deadline](crate::simulate#deadlines).
+    /// A run fails only if it is stuck, unless [`Goal::within`] or [`lasts`](Self::lasts) sets a
+    /// [deadline](crate::simulate#deadlines).
     pub fn progress(mut self, goal: Goal<P>) -> Self {
         self.progress = Some(goal);
         self
@@ -164,7 +171,8 @@ impl<P: Protocol> SimulationConfig<P> {
 
     /// Returns the time for the progress goal. Without a deadline, a slow run gets more.
     pub(crate) fn progress_timeout(&self) -> Span {
-        self.progress.as_ref().map_or(Span::ZERO, |goal| goal.deadline.unwrap_or(self.healed))
+        let Some(goal) = &self.progress else { return Span::ZERO };
+        goal.deadline.or(self.recovery_phase).unwrap_or(DEFAULT_PHASE)
     }
 
     /// Counts the events for which `matches` returns `true`. `name` is a plural noun, such as
@@ -341,9 +349,9 @@ impl<P: Protocol> Scenario<P> {
     ///
     /// Invariants, goals and refinements have no effect on the result.
     pub fn simulated_faults(&self) -> FaultKinds {
-        if self.has_explicit_kinds() {
-            let duplication = self.simulation.kinds.duplication && !self.has_connections();
-            return FaultKinds { duplication, ..self.simulation.kinds };
+        if let Some(kinds) = self.simulation.kinds {
+            let duplication = kinds.duplication && !self.has_connections();
+            return FaultKinds { duplication, ..kinds };
         }
         let Faults { crashes, restarts, wipes, drops, duplicates } = self.faults;
         let any = self.links == Links::Set;
@@ -380,7 +388,7 @@ impl<P: Protocol> Scenario<P> {
 
     /// Whether the kinds of fault were set explicitly.
     pub(crate) fn has_explicit_kinds(&self) -> bool {
-        self.simulation.named || self.simulation.kinds != FaultKinds::ALL
+        self.simulation.kinds.is_some()
     }
 
     /// Returns the requests that a simulated client may send as its request `number`.
@@ -403,11 +411,12 @@ impl<P: Protocol> Scenario<P> {
     pub(crate) fn waits_for_slow_runs(&self) -> bool {
         let config = &self.simulation;
         config.progress.as_ref().is_some_and(|goal| goal.deadline.is_none() && goal.audit.is_none())
-            && (config.stormy, config.healed) == (DEFAULT_PHASE, DEFAULT_PHASE)
+            && !config.has_given_length()
             && !self.runs_programs()
     }
 
     /// Returns the function that matches events to requests, if simulated clients wait for answers.
+    /// A type-erased scenario has none, and [`awaits_answers`](Self::awaits_answers) instead.
     pub(crate) fn answered(&self) -> Option<Answered<P>> {
         self.protocol.awaited_answers().or(self.simulation.answered)
     }
@@ -417,6 +426,6 @@ impl<P: Protocol> Scenario<P> {
         let config = &self.simulation;
         !self.generates_requests()
             && !self.waits_without_retries()
-            && config.repeats.unwrap_or(!self.has_explicit_kinds())
+            && config.repeats.unwrap_or(true)
     }
 }

@@ -3,28 +3,32 @@
 use std::sync::Arc;
 
 use crate::protocol::connections::ConnectionFault;
-use crate::protocol::{Embeds, Node, Protocol, Step, World};
-use crate::scenario::{ClientScript, Scenario, SimulationConfig, TimerRule, Timers};
+use crate::protocol::{Embeds, Node, Protocol, Step};
+use crate::scenario::lifted::{InnerMessage, InnerWorld};
+use crate::scenario::rules::TimerFn;
+use crate::scenario::{ClientScript, Scenario, SimulationConfig, TimerRule, Timers, Waypoint};
+use crate::util::function_id::UserFn;
 use crate::util::lists::map_vec;
 
 impl<P: Protocol> Scenario<P> {
-    /// Returns the scenario for the protocol that `wrap` returns. `inner` converts a global state for
-    /// the invariants that read messages.
+    /// Returns the scenario for the protocol that `wrap` returns. `inner` and `inner_message` convert
+    /// for the properties and rules that read messages.
     ///
     /// # Panics
-    /// If the scenario has a setting that must be added after `method`, which adds `feature`.
+    /// If the scenario generates requests. Their function pointer reads the protocol, so it must be
+    /// added after `method`, which adds `feature`.
     #[track_caller]
     pub(super) fn wrapped<O: Embeds<P, Input = P::Input, Event = P::Event>>(
         self,
         (method, feature): (&str, &str),
         wrap: impl FnOnce(P) -> O,
-        inner: fn(&World<O>) -> World<P>,
+        inner: InnerWorld<O, P>,
+        inner_message: InnerMessage<O, P>,
     ) -> Scenario<O> {
-        if let Some(call) = self.unconvertible_setting() {
-            panic!(
-                "`{call}` cannot be carried over to a cluster with {feature}: call it after `{method}`"
-            );
-        }
+        assert!(
+            !self.simulation.generates_requests(),
+            "`simulation` cannot be carried over to a cluster with {feature}: call it after `{method}`"
+        );
         Scenario {
             model: self.model,
             name: self.name,
@@ -36,12 +40,12 @@ impl<P: Protocol> Scenario<P> {
             names: self.names,
             links: self.links,
             keeps_timer_delays: self.keeps_timer_delays,
-            timers: map_vec(&self.timers, lift_rule),
-            timing_assumptions: Vec::new(),
+            timers: map_vec(&self.timers, TimerRule::lifted),
+            timing_assumptions: map_vec(&self.timing_assumptions, |it| it.lifted(inner_message)),
             scripts: map_vec(&self.scripts, |script| ClientScript {
                 inputs: script.inputs.clone(),
             }),
-            input_guard: None,
+            input_guards: map_vec(&self.input_guards, |guard| guard.lifted(inner)),
             faults: self.faults,
             may_crash: self.may_crash,
             lost_only_when_down: self.lost_only_when_down,
@@ -49,24 +53,12 @@ impl<P: Protocol> Scenario<P> {
             invariants: map_vec(&self.invariants, |invariant| invariant.clone().lifted(inner)),
             goals: map_vec(&self.goals, |goal| goal.clone().seen_through()),
             depth: self.depth,
-            constraint: None,
+            constraints: map_vec(&self.constraints, |constraint| constraint.lifted(inner)),
             prefix: self.prefix.map(|(name, steps)| (name, map_vec(&steps, lift_step))),
-            waypoints: Vec::new(),
+            waypoints: map_vec(&self.waypoints, Waypoint::lifted),
             simulation: lift_simulation(self.simulation),
+            typed_events: self.typed_events,
         }
-    }
-
-    /// Returns the name of a builder method that stored a function pointer over `P`. Such a pointer
-    /// cannot be wrapped in a closure, so it cannot be converted.
-    fn unconvertible_setting(&self) -> Option<&'static str> {
-        let calls = [
-            (!self.timing_assumptions.is_empty(), "timers_wait_for"),
-            (self.input_guard.is_some(), "input_guard"),
-            (self.constraint.is_some(), "constraint"),
-            (!self.waypoints.is_empty(), "waypoint"),
-            (self.simulation.generates_requests(), "simulation"),
-        ];
-        calls.into_iter().find_map(|(is_called, call)| is_called.then_some(call))
     }
 
     /// Whether `timer` stands for a Byzantine message or a fault of a connection.
@@ -81,9 +73,10 @@ impl<P: Protocol> Scenario<P> {
 
     /// Returns the timers that a rule with the predicate `of` counts. A rule that matches every
     /// timer must not prevent faults or stop work in progress.
-    pub(super) fn countable_timers(&self, of: fn(&P::Timer) -> bool) -> Timers<P> {
+    pub(super) fn countable_timers(&self, of: TimerFn<P>) -> Timers<P> {
         let protocol = self.protocol.clone();
-        Timers::Seen(Arc::new(move |timer| {
+        let id = of.id;
+        let counts = move |timer: &P::Timer| {
             // Refusals have no other bound. A rule that matches a reset too does not mean them.
             if let Some(connections) = protocol.connections()
                 && let Some((ConnectionFault::Refused, peer)) = connections.fault_in(timer)
@@ -91,22 +84,14 @@ impl<P: Protocol> Scenario<P> {
                 return of(timer) && !of(&connections.fault_timer(ConnectionFault::Reset, peer));
             }
             !is_fault_timer(&protocol, timer) && !protocol.is_work(timer) && of(timer)
-        }))
+        };
+        Timers::Matching(UserFn { id, call: Arc::new(counts) })
     }
 }
 
 fn is_fault_timer<P: Protocol>(protocol: &P, timer: &P::Timer) -> bool {
     protocol.byzantine_nodes().is_some_and(|byzantine| byzantine.forgery_in(timer).is_some())
         || protocol.connections().is_some_and(|connections| connections.fault_in(timer).is_some())
-}
-
-fn lift_rule<O: Embeds<P>, P: Protocol>(rule: &TimerRule<P>) -> TimerRule<O> {
-    let own = rule.of.clone();
-    let counts =
-        move |timer: &O::Timer| O::timer_in(timer).is_some_and(|timer| own.include(&timer));
-    let name = rule.name.clone();
-    let firing = rule.firing.clone();
-    TimerRule { name, of: Timers::Seen(Arc::new(counts)), firing }
 }
 
 fn lift_step<O: Embeds<P, Input = P::Input>, P: Protocol>(step: &Step<P>) -> Step<O> {
@@ -119,11 +104,10 @@ fn lift_simulation<O: Embeds<P, Event = P::Event>, P: Protocol>(
     config: SimulationConfig<P>,
 ) -> SimulationConfig<O> {
     SimulationConfig {
-        stormy: config.stormy,
-        healed: config.healed,
+        fault_phase: config.fault_phase,
+        recovery_phase: config.recovery_phase,
         steps: config.steps,
         kinds: config.kinds,
-        named: config.named,
         keeps: config.keeps,
         clients: config.clients,
         request: None,

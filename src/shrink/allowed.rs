@@ -98,7 +98,7 @@ fn max_down(scenario: &AnyScenario, trace: &[AnyStep], violation: &Failure) -> O
 
 /// Returns whether at most the last step leaves the state constraint. Faults stop only within it.
 fn is_constrained(scenario: &AnyScenario, trace: &[AnyStep], violation: &Failure) -> bool {
-    if scenario.constraint.is_none() {
+    if !scenario.has_constraint() {
         return true;
     }
     let (start, steps) = trace.split_at(initial_step_count(trace));

@@ -117,7 +117,7 @@ pub(crate) fn may_depend_on_samples(scenario: &AnyScenario, trace: &[AnyStep]) -
 pub(crate) fn stays_within_constraint(scenario: &AnyScenario, trace: &[AnyStep]) -> bool {
     let mut was_within = true;
     let mut stays = true;
-    if scenario.constraint.is_some() {
+    if scenario.has_constraint() {
         replay_with(&without_monitors(scenario), trace, None, &mut |_, state| {
             stays &= was_within;
             was_within = state.panicked.is_some() || scenario.includes(&state.world);
@@ -128,7 +128,7 @@ pub(crate) fn stays_within_constraint(scenario: &AnyScenario, trace: &[AnyStep])
 
 /// The same for a lenient replay, which guesses how a change to the code has renumbered messages.
 pub(crate) fn seems_within_constraint(scenario: &AnyScenario, trace: &[AnyStep]) -> bool {
-    if scenario.constraint.is_none() {
+    if !scenario.has_constraint() {
         return true;
     }
     let scenario = &without_monitors(scenario);
@@ -165,7 +165,7 @@ pub(crate) fn bounded_by(scenario: &AnyScenario, trace: &[AnyStep]) -> AnyScenar
         }
     }
     if stays_within_constraint(scenario, trace) {
-        bounded.constraint.clone_from(&scenario.constraint);
+        bounded.constraints.clone_from(&scenario.constraints);
     }
     // What happens after faults stop depends on which kinds of fault there are.
     if scenario.has_invariant(InvariantKind::Recovers)

@@ -118,7 +118,7 @@ fn search(
 pub(super) fn shorter(shrinker: &mut TraceShrinker<'_>) -> Minimality {
     let mut bounded = within_budget_of(&shrinker.scenario, &shrinker.failing);
     if shrinker.allowed.constrained {
-        bounded.constraint.clone_from(&shrinker.scenario.constraint);
+        bounded.constraints.clone_from(&shrinker.scenario.constraints);
     }
     // The trace's own counts imply the other bounds on timers. A prefix need not keep their turns.
     if shrinker.allowed.searched && shrinker.scenario.prefix.is_none() {
@@ -184,7 +184,7 @@ pub(super) fn within_budget_of(scenario: &AnyScenario, trace: &[AnyStep]) -> Any
     let mut bounded = scenario.clone();
     bounded.prefix = None;
     bounded.waypoints = Vec::new();
-    bounded.constraint = None;
+    bounded.constraints.clear();
     bounded.depth = None;
     let mut faults = Faults::NONE;
     let mut timers: BTreeMap<&Value, u16> = BTreeMap::new();

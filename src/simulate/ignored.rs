@@ -28,7 +28,7 @@ impl IgnoredBound {
             let scripts = (!it.generates_requests()).then(|| scripts(it));
             let clocks = (it.clocks.of.clone(), it.clocks.apart, it.clocks.tick);
             let config = &it.simulation;
-            let phases = (config.stormy, config.healed, config.steps, config.keeps);
+            let phases = (config.fault_phase, config.recovery_phase, config.steps, config.keeps);
             (it.simulation_bounds(), faults, scripts, clocks, phases)
         };
         if one.protocol != other.protocol {
@@ -41,7 +41,8 @@ impl IgnoredBound {
         {
             return Some(IgnoredBound::Faults);
         }
-        if runs(one) != runs(other) {
+        // A rule that captures a value may differ although its code is the same.
+        if runs(one) != runs(other) || Capture::find(&one.rule_functions()).is_some() {
             return None;
         }
 
@@ -49,9 +50,10 @@ impl IgnoredBound {
             (it.clocks.until, Vec::from_iter(it.timers.iter().map(|rule| rule.firing.clone())))
         };
         let clients =
-            |it: &AnyScenario| format!("{:?}", (&it.simulation, &it.input_guard, &it.may_crash));
+            |it: &AnyScenario| format!("{:?}", (&it.simulation, &it.input_guards, &it.may_crash));
         let checks = |it: &AnyScenario| format!("{:?}", (&it.invariants, &it.goals));
-        // Erased guards cannot be compared, but an invariant says if its assumption is broken.
+        // A guard may read the configuration from the nodes, but an invariant says if its
+        // assumption is broken.
         let has_other_assumptions = one.invariants.iter().any(|own| {
             other.find_invariant(own.name).is_some_and(|twin| twin.sentence != own.sentence)
         });
@@ -64,7 +66,7 @@ impl IgnoredBound {
         } else if scripts(one) != scripts(other) {
             Some(IgnoredBound::Inputs)
         } else {
-            let may_capture = Capture::find(&one.invariants, &one.goals).is_some();
+            let may_capture = Capture::find(&one.searched_functions()).is_some();
             (!may_capture && checks(one) == checks(other)).then_some(IgnoredBound::Other)
         }
     }

@@ -61,8 +61,7 @@ const CORRECTIONS: &[Correction] = &[
     Correction {
         since: Revision(1),
         affects: |scenario, _| {
-            scenario.constraint.is_some()
-                && RecoveryCheck::new(scenario, None) == RecoveryCheck::Due
+            scenario.has_constraint() && RecoveryCheck::new(scenario, None) == RecoveryCheck::Due
         },
         before: "did not check recovery in runs that ended at the state constraint",
     },

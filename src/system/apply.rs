@@ -75,7 +75,7 @@ impl<P: Protocol> World<P> {
             Act::Timeout(timer) => self.check_timeout(scenario, step, timer),
             Act::Input { input, .. } => {
                 ensure(node.up, Disabled::Down)?;
-                ensure(scenario.guard_allows(self, me, input), Disabled::InputGuarded(input))?;
+                ensure(scenario.guards_allow(self, me, input), Disabled::InputGuarded(input))?;
                 ensure(node.accepts(&scenario.protocol, me, input), Disabled::InputRefused(input))
             }
             Act::Tick => {
@@ -130,11 +130,11 @@ impl<P: Protocol> World<P> {
     ) -> Option<&'static str> {
         let assumptions = &scenario.timing_assumptions;
         let blocks = |&rule: &usize| {
-            scenario.rules().is_held_back(rule, timer)
+            scenario.is_held_back(rule, timer)
                 && (self.awaits_in_flight(scenario, rule, me)
                     || self.awaits_buffered(scenario, rule, me, Buffers::Unread))
         };
-        (0..assumptions.len()).find(blocks).map(|rule| assumptions[rule].sentence)
+        (0..assumptions.len()).find(blocks).map(|rule| assumptions[rule].description)
     }
 
     /// Returns whether a timing assumption keeps a timer from firing before faults stop.
@@ -142,7 +142,7 @@ impl<P: Protocol> World<P> {
         self.blocking_assumption(scenario, me, timer).is_some()
             || (0..scenario.timing_assumptions.len()).any(|rule| {
                 self.awaits_buffered(scenario, rule, me, Buffers::All)
-                    && scenario.rules().is_held_back(rule, timer)
+                    && scenario.is_held_back(rule, timer)
             })
     }
 
@@ -153,7 +153,7 @@ impl<P: Protocol> World<P> {
         self.mail.iter().enumerate().filter(|(to, _)| can_arrive(*to)).any(|(to, mailbox)| {
             mailbox.envelopes().iter().any(|Envelope { from, message }| {
                 let in_flight = InFlightRef { from: *from, to: NodeId::at(to), message };
-                scenario.rules().awaits(rule, me, &in_flight)
+                scenario.awaits(rule, me, &in_flight)
             })
         })
     }

@@ -22,6 +22,7 @@ use std::sync::Arc;
 use rand_chacha::ChaCha8Rng;
 use splitbrain_invariants::{InvariantError, InvariantResult};
 
+use crate::protocol::Mailbox;
 use crate::protocol::connections::Outage;
 use crate::protocol::mailbox::Deferred;
 use crate::protocol::node::try_user_code;
@@ -145,7 +146,7 @@ pub(crate) fn record_continuation(
 enum ScheduledEvent {
     Arrive { from: NodeId, message: Value },
     Fire { timer: Value, seq: u64 },
-    Report(Value),
+    Report { input: Value, subject: NodeId },
     Restart,
 }
 
@@ -246,18 +247,42 @@ impl<'a> Continuation<'a> {
     /// Schedules the reports of a perfect failure detector about the nodes that are down.
     fn schedule_reports(&mut self) {
         for (to, input) in self.scenario.scripts.iter().flat_map(|script| &script.inputs) {
-            if !self.is_report(input) {
+            let mut nodes = self.scenario.node_ids().zip(&self.nodes);
+            let Some((subject, _)) =
+                nodes.find(|(id, node)| self.scenario.is_report(input, *id, node))
+            else {
                 continue;
-            }
+            };
             for me in (0..self.nodes.len()).map(NodeId::at).filter(|me| to.admits(*me)) {
-                self.schedule(DETECTION_DELAY, me, ScheduledEvent::Report(input.clone()));
+                let report = ScheduledEvent::Report { input: input.clone(), subject };
+                self.schedule(DETECTION_DELAY, me, report);
             }
         }
     }
 
-    fn is_report(&self, input: &Value) -> bool {
-        let mut nodes = self.scenario.node_ids().zip(&self.nodes);
-        nodes.any(|(subject, node)| self.scenario.is_report(input, subject, node))
+    /// Whether node `me` accepts a report, and no guard holds it back.
+    fn admits_report(&self, me: NodeId, input: &Value, subject: NodeId) -> bool {
+        self.nodes[me].accepts(&self.scenario.protocol, me, input)
+            && self.scenario.other_guards_allow((input, subject), me, &|| self.world())
+    }
+
+    /// Returns the global state for an input guard.
+    fn world(&self) -> AnyWorld {
+        let mut mail = vec![Mailbox::default(); self.nodes.len()];
+        let mut insert = |to: NodeId, from, message: &Value| {
+            mail[to.index()].insert(self.scenario.links, from, message.clone());
+        };
+        for (to, from, message) in self.deferred.envelopes() {
+            insert(*to, *from, message);
+        }
+        let mut queue = Vec::from_iter(self.queue.iter().map(|Reverse(entry)| entry));
+        queue.sort_unstable();
+        for (.., to, event) in queue {
+            if let ScheduledEvent::Arrive { from, message } = event {
+                insert(*to, *from, message);
+            }
+        }
+        AnyWorld { nodes: self.nodes.clone(), mail: mail.into_iter().map(Arc::new).collect() }
     }
 
     fn schedule(&mut self, after: Span, me: NodeId, event: ScheduledEvent) {
@@ -309,11 +334,15 @@ impl<'a> Continuation<'a> {
             return None;
         }
         self.now = time;
-        if let ScheduledEvent::Report(input) = &event
+        if let ScheduledEvent::Report { input, subject } = &event
             && self.scenario.faults.restarts == 0
             && time <= end / 2
         {
-            self.schedule(Span::micros(time), me, ScheduledEvent::Report(input.clone()));
+            self.schedule(
+                Span::micros(time),
+                me,
+                ScheduledEvent::Report { input: input.clone(), subject: *subject },
+            );
         }
         let node = &self.nodes[me.index()];
         let occurrence = match event {
@@ -323,7 +352,7 @@ impl<'a> Continuation<'a> {
             {
                 return Some(Ok(false));
             }
-            ScheduledEvent::Fire { .. } | ScheduledEvent::Report(_) if !node.up => {
+            ScheduledEvent::Fire { .. } | ScheduledEvent::Report { .. } if !node.up => {
                 return Some(Ok(false));
             }
             ScheduledEvent::Arrive { from, message }
@@ -341,10 +370,12 @@ impl<'a> Continuation<'a> {
                 }
                 Occurrence::Timeout(timer)
             }
-            ScheduledEvent::Report(input) if node.accepts(&self.scenario.protocol, me, &input) => {
+            ScheduledEvent::Report { input, subject }
+                if self.admits_report(me, &input, subject) =>
+            {
                 Occurrence::Input(input)
             }
-            ScheduledEvent::Report(_) => return Some(Ok(false)),
+            ScheduledEvent::Report { .. } => return Some(Ok(false)),
         };
         Some(self.handle(me, occurrence))
     }

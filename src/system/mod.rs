@@ -23,7 +23,6 @@ pub(crate) mod causality;
 pub(crate) mod checks;
 pub(crate) mod convergence;
 mod disabled;
-#[doc(hidden)]
 pub mod explicit;
 pub(crate) mod growth;
 pub(crate) mod handler_result;

@@ -144,7 +144,7 @@ impl<P: Protocol> SearchState<P> {
             let client = ClientId(client as u8);
             if let Some((to, input)) = scenario.next_input(client, *sent)
                 && to.admits(me)
-                && scenario.guard_allows(&self.world, me, input)
+                && scenario.guards_allow(&self.world, me, input)
                 && node.accepts(&scenario.protocol, me, input)
             {
                 steps.push(Step::new(me, Act::Input { client, input: input.clone() }));

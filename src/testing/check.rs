@@ -50,7 +50,7 @@ impl<P: Protocol> Scenario<P> {
     ///   search can still pass [`assert_no_violation`](Checked::assert_no_violation).
     ///
     /// Clients send each scripted input once, unless the [simulation settings](Scenario::simulation)
-    /// have retries, a progress goal, or `repeats(true)` without `fault_kinds`; see
+    /// have retries, a progress goal, or `repeats(true)`; see
     /// [`CheckOptions::repeats`]. A scenario with a [prefix](Scenario::after) is only searched.
     ///
     /// A pass also has [warnings](Checked::warnings) of what the scenario did not ask. The short
@@ -147,8 +147,7 @@ impl CheckOptions {
 
     /// Sets whether simulated clients repeat their scripts, whatever the scenario says.
     ///
-    /// By default they do so only on request. `SimulationConfig::fault_kinds` stores the same value
-    /// as `repeats(true)`, so a scenario with both needs this setting.
+    /// By default they do so only on request.
     pub fn repeats(mut self, repeats: bool) -> Self {
         self.request.repeats = Some(repeats);
         self

@@ -319,7 +319,10 @@ impl AnyScenario {
         let fault_phase = match plans {
             Plans::Given(plan) => format!("a written plan of {}", plan.stormy),
             Plans::Drawn | Plans::Preset(_) => {
-                format!("faults for up to {}", fitted.fault_phase.unwrap_or(self.simulation.stormy))
+                format!(
+                    "faults for up to {}",
+                    fitted.fault_phase.unwrap_or(self.simulation.max_fault_phase())
+                )
             }
         };
 

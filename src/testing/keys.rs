@@ -46,7 +46,7 @@ fn without_bounds_for_recovery(scenario: &AnyScenario) -> Option<AnyScenario> {
     let recovers = scenario.invariants.iter().any(|invariant| {
         matches!(invariant.kind(), InvariantKind::Recovers | InvariantKind::Converges)
     });
-    let is_bounded = !scenario.timers.is_empty() || scenario.constraint.is_some();
+    let is_bounded = !scenario.timers.is_empty() || scenario.has_constraint();
     (recovers && is_bounded).then(|| {
         let mut unbounded = scenario.clone().without_constraint();
         unbounded.timers.iter_mut().for_each(|rule| rule.firing = TimerBound::Any);

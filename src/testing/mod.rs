@@ -25,29 +25,23 @@ mod error;
 mod failure;
 mod files;
 mod keys;
-#[doc(hidden)]
-pub mod memory;
+pub(crate) mod memory;
 mod options;
 mod outcome;
 mod pass;
-mod profile;
+pub(crate) mod profile;
 mod progress;
 mod real_system;
 mod regression;
 mod warnings;
-mod watch;
+pub(crate) mod watch;
 
 pub use check::CheckOptions;
 pub use checked::Checked;
 pub use options::SimulationOptions;
-#[doc(hidden)]
-pub use profile::profile_advice;
 pub use regression::{assert_fixed, assert_fixed_with, assert_reproduces};
-#[doc(hidden)]
-pub use watch::LimitWatcher;
 
 pub use crate::check::report::CheckSize;
 pub use crate::check::warnings::{Warning, WarningKind};
-#[doc(hidden)]
-pub use crate::observer::LimitReached;
+pub(crate) use crate::observer::LimitReached;
 pub use crate::report::Recheck;

@@ -4,12 +4,13 @@
 //! - `parallel`: runs work on several threads; `random`: reproducible sampling.
 //! - `shape`: parses `Debug` output; `changes`: compares two such values.
 //! - `names`, `words`, `shell`: suggestions, plurals and quoting for messages.
+//! - `function_id`: identifies a user's function across processes.
 //! - `exact`: large integers in JSON; `folder`: folders that survive a power failure.
 
 pub(crate) mod changes;
-#[doc(hidden)]
 pub mod exact;
 pub(crate) mod folder;
+pub(crate) mod function_id;
 pub(crate) mod graph;
 pub(crate) mod lists;
 pub(crate) mod names;
@@ -17,7 +18,6 @@ pub(crate) mod offset_index;
 pub(crate) mod parallel;
 pub(crate) mod random;
 pub(crate) mod shape;
-#[doc(hidden)]
 pub mod shell;
 pub(crate) mod words;
 

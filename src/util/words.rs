@@ -43,7 +43,6 @@ pub fn escape_controls(text: &str) -> String {
 
 /// Like [`escape_controls`], for a report that quotes a user's names and reasons. It keeps line breaks
 /// and tabs.
-#[doc(hidden)]
 pub fn printable(text: &str) -> String {
     escape_except(&['\n', '\t'], text)
 }

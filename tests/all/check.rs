@@ -3,9 +3,9 @@
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use splitbrain::catalog::{Request, Scenarios};
-use splitbrain::check::{CheckRequest, ModelCheck, ModelReport};
 use splitbrain::engine::NoObserver;
 use splitbrain::explore::ExploreOptions;
+use splitbrain::internal::check::{CheckRequest, ModelCheck, ModelReport};
 use splitbrain::report::Assumption;
 use splitbrain::report::PropertyStatus::{Proved, Sampled};
 use splitbrain::settings::TimerBound;
@@ -155,7 +155,7 @@ fn a_storm_of_messages_ends_with_the_budget() {
 #[ignore = "slow"]
 fn repeated_forgeries_get_their_own_bound() {
     let mut honest = draft(Retry::Storm);
-    honest.scripts.clear();
+    honest = honest.without_clients();
     let checked = honest.with_byzantine([(NodeId(1), vec![Message::Ack])]).check_using(&brief());
     assert_eq!(checked.facts().suggested_bounds, [".max_forgeries(128)"]);
 }
@@ -332,7 +332,7 @@ fn what_only_a_simulation_checks_is_no_pass() {
 
     let request = |_: &Retry, _, number| (number == 0).then_some((To::Node(NodeId(0)), ()));
     let mut scenario = scenario.simulation(SimulationConfig::default().clients(1, request));
-    scenario.scripts.clear();
+    scenario = scenario.without_clients();
     scenario.goals.clear();
     let checked = scenario.check_using(&brief());
     assert_eq!(checked.verdict.exit_code(), 3, "{}", checked.verdict);

@@ -1,6 +1,6 @@
 //! A runtime that cannot produce the requested schedules, as after a change in tokio.
 
-use splitbrain::engine::RuntimeHooks;
+use splitbrain::internal::RuntimeHooks;
 use splitbrain::testing::CheckOptions;
 use splitbrain::{NodeId, Nothing, Outbox, Protocol, Scenario, To, Verdict, data};
 

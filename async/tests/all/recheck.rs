@@ -6,6 +6,7 @@ use splitbrain::testing::{Recheck, assert_fixed_with};
 use splitbrain::{Invariant, Nothing, Observed, Scenario, To, data, violated};
 use splitbrain_async::tokio::task::{JoinSet, yield_now};
 use splitbrain_async::{Async, Net, Service};
+use test_support::engine::edited;
 use test_support::golden::pin;
 
 #[data(Copy, Saved)]
@@ -103,7 +104,7 @@ fn a_repair_gets_each_input_as_often_as_in_the_failing_check() {
             _ => Ok(()),
         };
         let invariants = vec![Invariant::history("succeeds", "It succeeds.", false, succeeds)];
-        Scenario { invariants, ..scenario(race) }
+        edited(scenario(race), |it| it.invariants = invariants)
     };
     let dir = tempfile::tempdir().unwrap();
     let checked = with_unique_input(Race::Buggy).check();

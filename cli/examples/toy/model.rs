@@ -316,7 +316,8 @@ impl Model for LockModel {
                     .clients(3, request),
             );
         if scenario_request.get("progress") == 1 {
-            scenario.simulation = scenario.simulation.progress(entered("enters-again"));
+            let config = scenario.simulation_config().clone().progress(entered("enters-again"));
+            scenario = scenario.simulation(config);
         }
         for client in 1..=clients as u8 {
             let to = To::Node(NodeId(client));

@@ -2,12 +2,12 @@
 
 use serde_json::json;
 use splitbrain::catalog::{AnyModel, BugInfo, Request};
-use splitbrain::counterexample::write_whole;
 use splitbrain::explore::Limits;
+use splitbrain::internal::memory::cores;
+use splitbrain::internal::write_whole;
 use splitbrain::report::{CounterexampleReport, ExploreReport, SimulateReport};
 use splitbrain::shrink::Effort;
 use splitbrain::simulate::Campaign;
-use splitbrain::testing::memory::cores;
 use splitbrain::{Evidence, Omission};
 
 #[cfg(feature = "dev-tools")]

@@ -6,9 +6,9 @@ mod warnings;
 use std::collections::BTreeMap;
 
 use splitbrain::catalog::{AnyModel, Request};
-use splitbrain::check::{CheckRequest, ModelCheck, ModelReport};
+use splitbrain::internal::check::{CheckRequest, ModelCheck, ModelReport};
+use splitbrain::internal::memory::cores;
 use splitbrain::report::Facts;
-use splitbrain::testing::memory::cores;
 use splitbrain_summary::{Overview, Summary};
 
 use super::simulate::CampaignRequest;

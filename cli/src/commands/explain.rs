@@ -2,8 +2,8 @@
 
 use serde_json::json;
 use splitbrain::catalog::AnyModel;
-use splitbrain::counterexample::write_whole;
 use splitbrain::explain::RenderedTrace;
+use splitbrain::internal::write_whole;
 
 use crate::arguments::{Explain, Format};
 use crate::files::{is_stdio, read_input};

@@ -5,10 +5,11 @@ use std::path::Path;
 use std::sync::Arc;
 
 use serde_json::json;
-use splitbrain::catalog::{AnyModel, BugInfo, Engine, Error, Request, choose_among};
-use splitbrain::explore::{ExploreOptions, Limits, Peers, has_checkpoint};
+use splitbrain::catalog::{AnyModel, BugInfo, Engine, Error, Request};
+use splitbrain::explore::{ExploreOptions, Limits, Peers};
+use splitbrain::internal::memory::{cores, resident};
+use splitbrain::internal::{choose_among, has_checkpoint};
 use splitbrain::report::{CounterexampleReport, ExploreReport, Note, StopReason, SystemReport};
-use splitbrain::testing::memory::{cores, resident};
 use splitbrain::{Omission, Verdict};
 
 use super::{CheckOutput, file_name, title};

@@ -5,8 +5,8 @@ use std::io::{self, ErrorKind, Read};
 use std::path::Path;
 
 use flate2::read::MultiGzDecoder;
-use splitbrain::counterexample::{FileError, decoded};
-use splitbrain::testing::LimitReached;
+use splitbrain::counterexample::FileError;
+use splitbrain::internal::{LimitReached, decoded};
 
 use crate::arguments::ResourceLimits;
 use crate::files::{input_name, is_stdio, stdin_error};

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use serde_json::json;
 use splitbrain::catalog::{AnyModel, BugInfo, Request};
-use splitbrain::counterexample::write_whole;
+use splitbrain::internal::write_whole;
 use splitbrain::simulate::Campaign;
 
 use crate::arguments::{Bugs, ResourceLimits};

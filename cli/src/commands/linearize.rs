@@ -2,7 +2,7 @@
 
 use std::hint::black_box;
 
-use splitbrain::testing::memory::resident;
+use splitbrain::internal::memory::resident;
 use splitbrain::{Evidence, Omission};
 use splitbrain_histories::objects::{Options, check_owned};
 use splitbrain_histories::{Datum, value};

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use serde_json::json;
 use splitbrain::engine::{Interrupt, Observer, Progress};
-use splitbrain::shell;
+use splitbrain::internal::shell;
 use splitbrain_maelstrom::{COUNTEREXAMPLE, Error, NodeOptions, Report, RunProgress, STORE};
 
 use super::CheckOutput;

@@ -4,9 +4,9 @@ use std::path::Path;
 
 use serde_json::json;
 use splitbrain::catalog::{AnyModel, Engine, Request};
-use splitbrain::counterexample::write_whole;
 use splitbrain::explore::Limits;
-use splitbrain::testing::memory::cores;
+use splitbrain::internal::memory::cores;
+use splitbrain::internal::write_whole;
 
 use crate::arguments::ResourceLimits;
 use crate::print::pages::{self, Diagram};

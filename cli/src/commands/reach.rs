@@ -1,10 +1,10 @@
 //! `reach`: finds a shortest trace that reaches a goal.
 
 use serde_json::json;
-use splitbrain::catalog::{AnyModel, Engine, Request, choose_among};
-use splitbrain::counterexample::write_whole;
+use splitbrain::catalog::{AnyModel, Engine, Request};
 use splitbrain::explore::Limits;
-use splitbrain::testing::memory::cores;
+use splitbrain::internal::memory::cores;
+use splitbrain::internal::{choose_among, write_whole};
 
 use crate::arguments::{Format, Invocation, Reach};
 use crate::commands::explain::render;

@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use splitbrain::engine::{Interrupt, Observer, Progress};
-use splitbrain::report::{Recheck, ReplayDetails, ReplayOutcome, ReplayReport};
+use splitbrain::internal::ReplayDetails;
+use splitbrain::report::{Recheck, ReplayOutcome, ReplayReport};
 
 use crate::arguments::{RecheckFlags, Replay};
 use crate::files::{input_name, is_stdio, read_input};

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use serde_json::json;
 use splitbrain::catalog::{AnyModel, Error, Request};
-use splitbrain::counterexample::read;
 use splitbrain::engine::{Observer, Progress};
+use splitbrain::internal::read;
 use splitbrain::simulate::{Campaign, CampaignState, DistinctFailure, RunId, Sampler};
 use splitbrain::{Evidence, Omission, Violation};
 

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use serde_json::json;
 use splitbrain::catalog::Error;
-use splitbrain::counterexample::write_whole;
+use splitbrain::internal::write_whole;
 use splitbrain::shrink::{EarlyStop, Effort};
 use splitbrain::{Evidence, Omission};
 

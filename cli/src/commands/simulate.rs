@@ -6,11 +6,11 @@ use std::time::Duration;
 use serde_json::json;
 use splitbrain::Verdict;
 use splitbrain::catalog::{AnyModel, Engine, Error, Request};
-use splitbrain::counterexample::write_whole;
+use splitbrain::internal::memory::cores;
+use splitbrain::internal::write_whole;
 use splitbrain::report::{Facts, FailureReport, SimulateReport};
 use splitbrain::shrink::Effort;
 use splitbrain::simulate::{Campaign, PacedRuns, Plans, Preset, RunId, Sampler, Until};
-use splitbrain::testing::memory::cores;
 use splitbrain_summary::RunCounts;
 
 use super::{CheckOutput, file_name, shards, warnings};

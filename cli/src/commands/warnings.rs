@@ -2,8 +2,9 @@
 
 use splitbrain::Faults;
 use splitbrain::catalog::{AnyModel, Parameter, Request};
+use splitbrain::internal::IgnoredBound;
 use splitbrain::report::{Facts, Note};
-use splitbrain::simulate::{ClampedClock, IgnoredBound};
+use splitbrain::simulate::ClampedClock;
 
 use crate::parameters::format_value;
 

@@ -2,7 +2,7 @@
 
 use std::fmt::Display;
 
-use splitbrain::shell;
+use splitbrain::internal::shell;
 
 /// Builds the commands that open a counterexample.
 #[derive(Clone, Copy)]

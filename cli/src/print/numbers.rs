@@ -1,7 +1,7 @@
 //! Large integers in JSON output.
 
 use serde_json::Value;
-use splitbrain::exact::ROUNDED_FROM;
+use splitbrain::internal::exact::ROUNDED_FROM;
 
 /// Adds a string copy of each integer that JavaScript and jq would round: `seed_text` next to
 /// `seed`.

@@ -1,7 +1,8 @@
 //! The report of `replay`.
 
 use splitbrain::Verdict;
-use splitbrain::report::{ReplayDetails, ReplayOutcome, ReplayReport};
+use splitbrain::internal::ReplayDetails;
+use splitbrain::report::{ReplayOutcome, ReplayReport};
 use splitbrain::shrink::FixStatus;
 
 use super::{Page, Tone, quantity};

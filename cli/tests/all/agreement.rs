@@ -31,10 +31,8 @@ fn lenient(mut scenario: Scenario<Table>, invariant: usize) -> Scenario<Table> {
 /// Returns the exit code of both checks, unless the scenario is too large.
 fn compare(scenario: Scenario<Table>) -> Option<u8> {
     let scenario = scenario.simulation(SimulationConfig::default().lasts(500.ms(), 500.ms()));
-    let scenario = Scenario {
-        simulation: SimulationConfig { steps: 2_000, ..scenario.simulation },
-        ..scenario
-    };
+    let mut scenario = scenario;
+    scenario.simulation_config_mut().steps = 2_000;
     let explored = scenario.explore_using(&ExploreOptions::new().reduce(false).states(2_000));
     if matches!(explored.verdict, Verdict::Inconclusive { .. }) {
         return None;

@@ -14,7 +14,7 @@ use super::{run_cli_in, toy, toy_in};
 /// Builds the toy with a limit on steps that truncates its simulated runs.
 fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Lock>, String> {
     let mut scenario = LockModel.build(request)?;
-    scenario.simulation.steps = 1;
+    scenario.simulation_config_mut().steps = 1;
     Ok(scenario)
 }
 

@@ -6,7 +6,8 @@ mod curator;
 use serde_json::{Value, json};
 use splitbrain::catalog::{AnyModel, Engine, Request, Scenarios};
 use splitbrain::engine::{Replay, replay};
-use splitbrain::play::{Action, LiveRun, Play, save_simulation};
+use splitbrain::internal::{Action, LiveRun};
+use splitbrain::play::{Play, save_simulation};
 use splitbrain::simulate::{Fault, Plan, SimulationConfig, plan_of, record};
 use splitbrain::{
     Faults, Goal, Invariant, Links, NodeId, Nothing, Outbox, Protocol, Scenario, Units, data,

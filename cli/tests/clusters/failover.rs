@@ -99,7 +99,7 @@ fn a_failover_run_that_is_cut_off_at_any_point_is_inconclusive() {
         let whole = simulate(&scenario, &campaign, &mut NoObserver).unwrap();
         // Faults may use a quarter of the limit.
         for eighths in 1..8 {
-            scenario.simulation.steps = 4 * whole.tally.steps * eighths / 8;
+            scenario.simulation_config_mut().steps = 4 * whole.tally.steps * eighths / 8;
             let part = simulate(&scenario, &campaign, &mut NoObserver).unwrap();
             let is_inconclusive = matches!(part.verdict, Verdict::Inconclusive { .. });
             assert_eq!(is_inconclusive, part.digest != whole.digest, "{timed}, {eighths}");

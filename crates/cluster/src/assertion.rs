@@ -6,8 +6,8 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use serde_json::value::RawValue;
-use splitbrain::counterexample::what_is_wrong;
 use splitbrain::data;
+use splitbrain::internal::what_is_wrong;
 
 use crate::nodes::{Event, MAX_QUOTED};
 use crate::operation::present;

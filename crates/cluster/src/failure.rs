@@ -5,7 +5,7 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 
 use regex_lite::Regex;
-use splitbrain::engine::signed_reason;
+use splitbrain::internal::signed_reason;
 use splitbrain::invariants::InvariantResult;
 use splitbrain::{Node, NodeId, Observed, Span, data, violated};
 use splitbrain_process::executable::{Failure, LogTail, date_advice};

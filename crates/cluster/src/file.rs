@@ -5,7 +5,7 @@ use std::num::NonZeroU32;
 
 use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
-use splitbrain::engine::invisible_character;
+use splitbrain::internal::invisible_character;
 use splitbrain::{Span, data};
 use splitbrain_histories::objects::Object;
 use splitbrain_process::FileSystem;

@@ -6,7 +6,7 @@ use std::fmt;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use splitbrain::engine::{escape_controls, signed_reason};
+use splitbrain::internal::{escape_controls, signed_reason};
 use splitbrain::invariants::interrupt::{abandon, poll};
 use splitbrain::invariants::{InvariantResult, Phenomenon};
 use splitbrain::violated;

@@ -32,7 +32,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use splitbrain::catalog::{AnyModel, Scenarios};
-use splitbrain::counterexample::{Counterexample, FileError, Header, read};
+use splitbrain::counterexample::{Counterexample, FileError, Header};
+use splitbrain::internal::read;
 use splitbrain::{Protocol, Scenario};
 use splitbrain_process::executable::Difference;
 use splitbrain_process::{Executable, Process};

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
-use splitbrain::engine::RuntimeProfile;
+use splitbrain::internal::RuntimeProfile;
 use splitbrain::{NodeId, Span, data};
 use splitbrain_process::executable::Streams;
 use splitbrain_process::supervision::{Control, Restart, Service, Start, Supervision, Task};

@@ -7,8 +7,8 @@ use serde::de::IgnoredAny;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
 use serde_json::value::RawValue;
-use splitbrain::counterexample::what_is_wrong;
 use splitbrain::data;
+use splitbrain::internal::what_is_wrong;
 use splitbrain_histories::{has_answer, is_cas, is_read};
 
 /// The default of `f`.

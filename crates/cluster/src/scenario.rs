@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use splitbrain::engine::{FailurePolicy, KnownViolation, Required, escape_controls};
+use splitbrain::internal::{FailurePolicy, KnownViolation, Required, escape_controls};
 use splitbrain::invariants::InvariantResult;
 use splitbrain::invariants::interrupt::abandon;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};

@@ -3,7 +3,7 @@
 use std::io::{self, Error, ErrorKind};
 use std::path::PathBuf;
 
-use splitbrain::counterexample::{what_has_changed, write_atomically};
+use splitbrain::internal::{what_has_changed, write_atomically};
 use splitbrain::serde::Serialize;
 use splitbrain::serde::de::DeserializeOwned;
 use splitbrain::{NodeId, Protocol};

@@ -10,7 +10,7 @@ use std::io::{self, Error, ErrorKind};
 use std::marker::PhantomData;
 
 use serde_json::Deserializer;
-use splitbrain::explicit::Explicit;
+use splitbrain::internal::explicit::Explicit;
 use splitbrain::serde::Serialize;
 use splitbrain::serde::de::{DeserializeOwned, DeserializeSeed};
 

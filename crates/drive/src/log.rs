@@ -6,7 +6,7 @@ use std::path::PathBuf;
 
 use splitbrain::conformance::{Response, Stimulus};
 use splitbrain::engine::Occurrence;
-use splitbrain::explicit::Explicit;
+use splitbrain::internal::explicit::Explicit;
 use splitbrain::serde::Serialize;
 use splitbrain::{Effects, NodeId, Protocol, RawNode};
 

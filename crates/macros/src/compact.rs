@@ -3,9 +3,9 @@
 
 use proc_macro::{Delimiter, TokenStream, TokenTree};
 
-const TRAIT: &str = "::splitbrain::compact::Compact";
-const WRITER: &str = "::splitbrain::compact::BitWriter";
-const READER: &str = "::splitbrain::compact::BitReader";
+const TRAIT: &str = "::splitbrain::internal::compact::Compact";
+const WRITER: &str = "::splitbrain::internal::compact::BitWriter";
+const READER: &str = "::splitbrain::internal::compact::BitReader";
 
 /// A variant of an enum, or a whole struct.
 pub(crate) struct Variant {

@@ -57,7 +57,7 @@ pub fn data(args: TokenStream, item: TokenStream) -> TokenStream {
                 serde_attr = "#[serde(crate = \"::splitbrain::serde\")]";
             }
             TokenTree::Ident(name) if name.to_string() == "Compact" => {
-                derived += ", ::splitbrain::compact::Compact";
+                derived += ", ::splitbrain::internal::compact::Compact";
             }
             TokenTree::Ident(name) => derived += &format!(", {name}"),
             TokenTree::Punct(comma) if comma.as_char() == ',' => {}

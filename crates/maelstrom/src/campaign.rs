@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use splitbrain::engine::{Interrupt, Observer, Progress, escape_controls};
+use splitbrain::engine::{Interrupt, Observer, Progress};
+use splitbrain::internal::escape_controls;
 use splitbrain::{Evidence, Omission, Protocol, Span, Violation};
 use splitbrain_summary::quantity;
 

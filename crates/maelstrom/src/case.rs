@@ -95,7 +95,7 @@ pub(crate) struct Case {
     /// The fraction of operations that must succeed, in millionths.
     pub availability: Option<u32>,
     /// Determines random latencies and losses, and the choices of processes and services.
-    #[serde(with = "splitbrain::exact")]
+    #[serde(with = "splitbrain::internal::exact")]
     pub seed: u64,
     pub nodes: Vec<String>,
     pub topology: Topology,

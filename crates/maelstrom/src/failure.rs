@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use splitbrain::engine::{escape_controls, signed_reason};
+use splitbrain::internal::{escape_controls, signed_reason};
 use splitbrain::{Span, data};
 use splitbrain_process::executable::{self, CrashSignature, LogTail};
 

@@ -6,7 +6,7 @@ use std::fmt;
 use serde::de::DeserializeOwned;
 use serde_json::value::RawValue;
 use splitbrain::data;
-use splitbrain::engine::escape_controls;
+use splitbrain::internal::escape_controls;
 
 /// Values that are nested more deeply are compared by their text.
 const MAX_DEPTH: usize = 32;

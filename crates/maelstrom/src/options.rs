@@ -5,7 +5,8 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use clap::{Args, FromArgMatches, ValueEnum, value_parser};
-use splitbrain::{Span, counterexample, shell};
+use splitbrain::Span;
+use splitbrain::internal::{self, shell};
 use splitbrain_process::KernelVersion;
 use splitbrain_process::executable::{Command, ResolveError};
 
@@ -341,7 +342,7 @@ impl Options {
     }
 
     fn node_names(&self) -> Result<Vec<String>, Error> {
-        let file = self.nodes_file.as_deref().map(counterexample::read).transpose()?;
+        let file = self.nodes_file.as_deref().map(internal::read).transpose()?;
         let lists = self.nodes.iter().chain(&file);
         let names =
             Vec::from_iter(lists.flat_map(|list| list.split_whitespace().map(String::from)));

@@ -70,7 +70,7 @@ impl Report {
     pub fn save(&self, store: &Path) -> Result<PathBuf, Error> {
         let folder = store::write(&store.join(self.workload), &self.files)?;
         let results = serde_json::to_string_pretty(self).expect("maps have strings as keys");
-        splitbrain::counterexample::write_whole(&folder.join("results.json"), &results)?;
+        splitbrain::internal::write_whole(&folder.join("results.json"), &results)?;
         Ok(folder)
     }
 

@@ -137,7 +137,7 @@ impl Runner {
         let cluster = Cluster::new(Arc::clone(case), &self.executable, self.cpu_seconds);
         let finished = Goal::event("finished", "The test ends.", |event| *event == Event::Finished);
         let mut simulation = simulate::SimulationConfig::default().progress(finished);
-        simulation.healed = MAX_DURATION;
+        simulation.recovery_phase = Some(MAX_DURATION);
         simulation.steps = MAX_STEPS;
 
         let mut scenario =

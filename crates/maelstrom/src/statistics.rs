@@ -16,7 +16,7 @@ const MICROS_PER_MILLI: u64 = 1_000;
 #[non_exhaustive]
 pub struct Statistics {
     /// The seed that repeats the run.
-    #[serde(with = "splitbrain::exact")]
+    #[serde(with = "splitbrain::internal::exact")]
     pub seed: u64,
     /// The virtual time of the run, with recovery and final reads.
     pub virtual_ms: u64,

@@ -5,8 +5,7 @@ use std::path::{Path, PathBuf};
 
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
-use splitbrain::counterexample::{read, write_whole};
-use splitbrain::engine::escape_controls;
+use splitbrain::internal::{escape_controls, read, write_whole};
 
 use crate::case::Case;
 use crate::message::Message;

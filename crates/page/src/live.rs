@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use serde::Deserialize;
-use splitbrain::play::{Action, LiveRun, Play};
+use splitbrain::internal::{Action, LiveRun};
+use splitbrain::play::Play;
 
 /// The most actions of a run. Opening its link simulates it once for each.
 const MAX_ACTIONS: usize = 1_000;

@@ -6,7 +6,7 @@ use std::cell::OnceCell;
 
 use serde_json::{Value, json};
 use splitbrain::catalog::Catalog;
-use splitbrain::play::PAGE;
+use splitbrain::internal::PAGE;
 
 use crate::{Handler, Host, find_model};
 

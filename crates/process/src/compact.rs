@@ -2,7 +2,7 @@
 
 use serde::de::IgnoredAny;
 use serde_json::{Map, Value};
-use splitbrain::engine::Activity;
+use splitbrain::internal::Activity;
 
 use crate::payload;
 

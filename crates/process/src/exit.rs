@@ -5,7 +5,7 @@ mod causes;
 use std::collections::BTreeSet;
 
 use splitbrain::Span;
-use splitbrain::engine::escape_controls;
+use splitbrain::internal::escape_controls;
 use splitbrain::invariants::interrupt::abandon;
 
 use crate::executable::launch::is_kernel_path;

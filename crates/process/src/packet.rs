@@ -9,7 +9,7 @@ use rustc_hash::FxBuildHasher;
 use serde::de::{Error, Visitor};
 use serde::ser::SerializeStruct;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use splitbrain::engine::Flow;
+use splitbrain::internal::Flow;
 use splitbrain::{NodeId, data};
 
 use crate::payload;

@@ -6,7 +6,8 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use splitbrain::engine::{Activity, Choices};
+use splitbrain::engine::Choices;
+use splitbrain::internal::Activity;
 
 use crate::contents::{Contents, blocks};
 use crate::describe;

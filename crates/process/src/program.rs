@@ -13,7 +13,8 @@ use std::task::{Poll, Waker};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use splitbrain::NodeId;
-use splitbrain::engine::{Data, RuntimeProfile};
+use splitbrain::engine::Data;
+use splitbrain::internal::RuntimeProfile;
 
 use crate::executable::{Executable, Streams};
 use crate::packet::{Packet, address, fmt_body};

@@ -5,9 +5,8 @@ mod recorded_files;
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use splitbrain::engine::{
-    Activity, Choices, Data, Flow, RuntimeFault, RuntimeHooks, RuntimeProfile, Written,
-};
+use splitbrain::engine::{Choices, Data, Written};
+use splitbrain::internal::{Activity, Flow, RuntimeFault, RuntimeHooks, RuntimeProfile};
 use splitbrain::invariants::interrupt::abandon;
 use splitbrain::{Disk, NodeId, Outbox, Protocol, Scenario, Span};
 

@@ -2,7 +2,7 @@
 //! bounds that checks share, and their notes, follow once per model.
 
 use splitbrain::catalog::Engine;
-use splitbrain::check::ModelReport;
+use splitbrain::internal::check::ModelReport;
 use splitbrain::report::{Assumption, ExploreReport, Facts, Note, SimulateReport, SystemReport};
 
 use crate::brief::UsualBounds;

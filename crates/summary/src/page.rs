@@ -1,6 +1,6 @@
 //! The layout of a report.
 
-use splitbrain::engine::printable;
+use splitbrain::internal::printable;
 
 /// The width of a page.
 pub const WIDTH: usize = 100;

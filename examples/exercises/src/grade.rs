@@ -4,10 +4,10 @@ use std::fmt::Write as _;
 
 use splitbrain::Verdict;
 use splitbrain::catalog::{AnyModel, BugInfo, Request};
-use splitbrain::counterexample::write_whole;
 use splitbrain::engine::{NoObserver, Observer};
 use splitbrain::explain::CompactDiagram;
 use splitbrain::explore::Limits;
+use splitbrain::internal::write_whole;
 use splitbrain::report::ExploreReport;
 
 use crate::checks::{EXERCISE, Lesson};

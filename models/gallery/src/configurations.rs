@@ -6,9 +6,10 @@ use std::ops::RangeInclusive;
 
 use splitbrain::Scenario;
 use splitbrain::catalog::{
-    BugInfo, Catalog, Engine, Listed, ModelInfo, Parameter, ScenarioInfo, ScenarioRequest, tables,
+    BugInfo, Catalog, Engine, Listed, ModelInfo, Parameter, ScenarioInfo, ScenarioRequest,
 };
 use splitbrain::engine::Saved;
+use splitbrain::internal::tables;
 
 use crate::allocator::{self, Allocator};
 use crate::byzantine_broadcast::{self, Broadcast};

@@ -1,6 +1,6 @@
 //! Raft's known bugs: each a small departure from the protocol, with its source.
 
-splitbrain::catalog::tables::bugs! {
+splitbrain::internal::tables::bugs! {
     /// A known bug to inject. [`Raft`](super::Raft) branches on it at the one point where it
     /// departs from the protocol, and marks the step if that changes the behavior.
     pub enum Bug;

@@ -1,7 +1,8 @@
 //! The scenarios for Raft.
 
-use splitbrain::catalog::tables::{model, parameters, scenarios};
-use splitbrain::catalog::{ListParameter, ScenarioRequest};
+use splitbrain::catalog::ScenarioRequest;
+use splitbrain::internal::ListParameter;
+use splitbrain::internal::tables::{model, parameters, scenarios};
 use splitbrain::simulate::{FaultKinds, MinAvailable, SimulationConfig};
 use splitbrain::{Act, ClientId, Goal, Links, NodeId, Scenario, Step, To, Units};
 
@@ -193,7 +194,9 @@ fn with_wipes(mut scenario: Scenario<Counter>, wipes: u16) -> Scenario<Counter> 
     scenario.faults.wipes = wipes;
     scenario.faults.crashes = scenario.faults.crashes.max(wipes);
     scenario.faults.restarts = scenario.faults.crashes;
-    scenario.simulation.kinds.wipes = wipes > 0;
+    if let Some(kinds) = &mut scenario.simulation_config_mut().kinds {
+        kinds.wipes = wipes > 0;
+    }
     let all = scenario.property_names();
     scenario.assuming(wipes == 0, &all, "a server's disk survives its crash")
 }

@@ -1,7 +1,7 @@
 //! The scenarios: chains, workloads, faults and bounds under which they are checked.
 
 use splitbrain::catalog::ScenarioRequest;
-use splitbrain::catalog::tables::{applicable, model, parameters, scenarios};
+use splitbrain::internal::tables::{applicable, model, parameters, scenarios};
 use splitbrain::play::Highlights;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{Goal, Invariant, Node, NodeId, Scenario, To, Units};

@@ -3,7 +3,7 @@
 //! One apparent bug is harmless: a Lamport or vector clock that counts each event twice
 //! (hetu-project/Setu#22). It is the parameter `increment`, and is listed in `Model::equivalents`.
 
-splitbrain::catalog::tables::bugs! {
+splitbrain::internal::tables::bugs! {
     /// A known bug in a clock.
     pub enum Bug;
 

@@ -1,7 +1,7 @@
 //! The scenarios for logical clocks.
 
-use splitbrain::catalog::tables::{applicable, model, parameters, scenarios};
 use splitbrain::catalog::{Equivalent, ScenarioRequest};
+use splitbrain::internal::tables::{applicable, model, parameters, scenarios};
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{ClientId, Goal, NodeId, Scenario, To, Units};
 
@@ -221,7 +221,7 @@ fn simulation(kind: Kind, nodes: usize) -> SimulationConfig<Clocks> {
         Kind::Broadcast => FaultKinds { duplication: true, pauses: true, ..FaultKinds::NONE },
         Kind::Lamport | Kind::Vector | Kind::Hybrid | Kind::Guarded => FaultKinds::ALL,
     };
-    let config = SimulationConfig::default().lasts(20.s(), 20.s()).fault_kinds(kinds);
+    let config = SimulationConfig::default().fault_kinds(kinds);
     // Generated requests would name a node that does not exist.
     if kind != Kind::Broadcast && nodes < SIMULATED_NODES as usize {
         return config.repeats(false);

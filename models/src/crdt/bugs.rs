@@ -1,6 +1,6 @@
 //! The known bugs. `bug_effects.rs` implements their effect on values.
 
-splitbrain::catalog::tables::bugs! {
+splitbrain::internal::tables::bugs! {
     /// A known bug in a replicated type, or in how it is replicated.
     pub enum Bug;
 

@@ -138,7 +138,7 @@ fn check_law(name: &str, one: &AnyCrdt, other: &AnyCrdt) -> InvariantResult {
     if one == other {
         return Ok(());
     }
-    violated(splitbrain::explain::abbreviate(&format!(
+    violated(splitbrain::internal::abbreviate(&format!(
         "merging is not {name}: it makes {one:?}, or {other:?}"
     )))
 }

@@ -44,7 +44,7 @@
 //! discards the lower one's id. This depends on the failure detector but not on timing: if a live
 //! node were suspected, two halves of the ring could each elect a leader.
 
-use splitbrain::catalog::digits;
+use splitbrain::internal::digits;
 use splitbrain::{NodeId, Outbox, data};
 
 use super::{Algorithm, Bug, Election, Epoch, Event, Standing};

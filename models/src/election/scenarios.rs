@@ -1,7 +1,8 @@
 //! The scenarios in which elections are checked.
 
-use splitbrain::catalog::tables::{applicable, model, parameters, scenarios};
-use splitbrain::catalog::{ListParameter, ScenarioRequest};
+use splitbrain::catalog::ScenarioRequest;
+use splitbrain::internal::ListParameter;
+use splitbrain::internal::tables::{applicable, model, parameters, scenarios};
 use splitbrain::play::Highlights;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{Faults, Goal, Links, Node, NodeId, Scenario, To, Units};

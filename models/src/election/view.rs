@@ -1,7 +1,7 @@
 //! What diagrams show of an election: who leads, and who still competes.
 
 use splitbrain::NodeId;
-use splitbrain::catalog::digits;
+use splitbrain::internal::digits;
 use splitbrain::play::{Label, StateView};
 
 use super::randomized::Stance;

@@ -1,7 +1,8 @@
 //! The scenarios for Flexible Paxos, with their quorums and goals.
 
-use splitbrain::catalog::tables::{model, parameters, scenarios};
-use splitbrain::catalog::{ListParameter, ScenarioRequest};
+use splitbrain::catalog::ScenarioRequest;
+use splitbrain::internal::ListParameter;
+use splitbrain::internal::tables::{model, parameters, scenarios};
 use splitbrain::play::Highlights;
 use splitbrain::{Goal, NodeId, Scenario, Step};
 

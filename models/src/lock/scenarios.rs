@@ -1,7 +1,7 @@
 //! The scenarios: clusters, workloads, faults and bounds under which the lock is checked.
 
 use splitbrain::catalog::ScenarioRequest;
-use splitbrain::catalog::tables::{applicable, model, parameters, scenarios};
+use splitbrain::internal::tables::{applicable, model, parameters, scenarios};
 use splitbrain::play::Highlights;
 use splitbrain::settings::Clocks;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};

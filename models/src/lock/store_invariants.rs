@@ -1,6 +1,6 @@
 //! The invariants and goals of the clients and the store, which apply to any lock service.
 
-use splitbrain::explain::abbreviate;
+use splitbrain::internal::abbreviate;
 use splitbrain::invariants::{Linearizable, Monotonic, Specification};
 use splitbrain::{Goal, Invariant, InvariantError, NodeId, Nodes, Observed, data, violated};
 

@@ -1,9 +1,9 @@
 //! The scenarios for multi-leader replication.
 
 use splitbrain::catalog::ScenarioRequest;
-use splitbrain::catalog::tables::{model, parameters, scenarios};
+use splitbrain::internal::tables::{model, parameters, scenarios};
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
-use splitbrain::{ClientId, Goal, Invariant, NodeId, Scenario, To, Units};
+use splitbrain::{ClientId, Goal, Invariant, NodeId, Scenario, To};
 
 use super::bugs::BUGS;
 use super::{Bug, Input, MultiLeader, Resolution, Timer, invariants};
@@ -110,7 +110,6 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<MultiLeader>, String>
         .faults(request.faults())
         .simulation(
             SimulationConfig::default()
-                .lasts(20.s(), 20.s())
                 .fault_kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
                 .clients(SIMULATED_NODES as u8, client_request),
         )

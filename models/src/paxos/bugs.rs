@@ -1,6 +1,6 @@
 //! The known bugs.
 
-splitbrain::catalog::tables::bugs! {
+splitbrain::internal::tables::bugs! {
     /// A known bug to inject. [`Paxos`](super::Paxos) branches on it at the one point where it
     /// departs from the protocol, and marks the step if that changes the behavior.
     pub enum Bug;

@@ -1,7 +1,8 @@
 //! The scenarios: acceptors, proposers, quorums, retries and crashes under which Paxos is checked.
 
-use splitbrain::catalog::tables::{applicable, model, parameters, scenarios};
-use splitbrain::catalog::{ListParameter, ScenarioRequest};
+use splitbrain::catalog::ScenarioRequest;
+use splitbrain::internal::ListParameter;
+use splitbrain::internal::tables::{applicable, model, parameters, scenarios};
 use splitbrain::play::Highlights;
 use splitbrain::settings::TimerBound;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
@@ -155,7 +156,8 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Paxos>, String> {
     let is_reliable = request.get("set-links") == 0 && request.get("crashes") == 0;
     let quiescence = Setup::new(request).quiescence && is_reliable;
     if quiescence {
-        scenario.simulation.kinds = FaultKinds { pauses: true, ..FaultKinds::NONE };
+        scenario.simulation_config_mut().kinds =
+            Some(FaultKinds { pauses: true, ..FaultKinds::NONE });
     }
     Ok(scenario
         .with_invariants(invariants)

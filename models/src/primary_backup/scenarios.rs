@@ -1,7 +1,7 @@
 //! The scenarios: servers, workloads, faults and bounds under which they are checked.
 
 use splitbrain::catalog::ScenarioRequest;
-use splitbrain::catalog::tables::{applicable, model, parameters, scenarios};
+use splitbrain::internal::tables::{applicable, model, parameters, scenarios};
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{Goal, NodeId, Scenario, To, Units};
 
@@ -129,7 +129,7 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<PrimaryBackup>, Strin
     let is_reliable = availability && request.get("crashes") == 0;
     let mut simulation = (Setup::new(request).simulation)();
     if is_reliable {
-        simulation.kinds = FaultKinds { pauses: true, ..FaultKinds::NONE };
+        simulation.kinds = Some(FaultKinds { pauses: true, ..FaultKinds::NONE });
     }
     Ok(Scenario::new("primary_backup", protocol, nodes)
         .names(&NAMES[..nodes])

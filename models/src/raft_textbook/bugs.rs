@@ -1,6 +1,6 @@
 //! The known bugs: one for each invariant. The model `raft` has these and more.
 
-splitbrain::catalog::tables::bugs! {
+splitbrain::internal::tables::bugs! {
     /// A rule of Figure 2 that a server breaks.
     pub enum Bug;
 

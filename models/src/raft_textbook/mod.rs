@@ -38,7 +38,7 @@ mod scenarios;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use splitbrain::engine::RuntimeHooks;
+use splitbrain::internal::RuntimeHooks;
 use splitbrain::play::{Label, StateView};
 use splitbrain::{NodeId, Outbox, Protocol, Summary, Units, data};
 

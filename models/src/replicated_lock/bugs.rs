@@ -1,6 +1,6 @@
 //! The known bugs.
 
-splitbrain::catalog::tables::bugs! {
+splitbrain::internal::tables::bugs! {
     /// A known bug in the replicated lock. The embedded Raft is always correct.
     pub enum Bug;
 

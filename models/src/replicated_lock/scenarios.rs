@@ -3,10 +3,11 @@
 
 use std::collections::BTreeSet;
 
-use splitbrain::catalog::tables::{applicable, model, parameters, scenarios};
-use splitbrain::catalog::{ListParameter, ScenarioRequest};
+use splitbrain::catalog::ScenarioRequest;
 use splitbrain::engine::NoObserver;
 use splitbrain::explore::{Limits, path_to};
+use splitbrain::internal::ListParameter;
+use splitbrain::internal::tables::{applicable, model, parameters, scenarios};
 use splitbrain::settings::{Clocks, TimerBound};
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{ClientId, Goal, Invariant, Links, NodeId, Nodes, Scenario, Step, To, Units};

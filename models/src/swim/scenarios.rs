@@ -1,7 +1,8 @@
 //! The scenarios for SWIM.
 
-use splitbrain::catalog::tables::{model, parameters, scenarios};
-use splitbrain::catalog::{ListParameter, ScenarioRequest};
+use splitbrain::catalog::ScenarioRequest;
+use splitbrain::internal::ListParameter;
+use splitbrain::internal::tables::{model, parameters, scenarios};
 use splitbrain::play::Highlights;
 use splitbrain::settings::TimerBound;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
@@ -171,8 +172,8 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Swim>, String> {
     if assumes_timing {
         // A crash or a partition would make a probe time out. The short suspicion of a search
         // outlasts only its few drops, and a simulation has no such budget.
-        let loss = scenario.simulation.kinds.loss && is_simulation(request);
-        scenario.simulation.kinds = FaultKinds { loss, ..MILD };
+        let loss = Setup::new(request).faults.loss && is_simulation(request);
+        scenario.simulation_config_mut().kinds = Some(FaultKinds { loss, ..MILD });
         scenario = scenario.timers_wait_for(
             "nobody gives a probe up while its pings, acks and requests are on their way",
             |Timer::Probe| true,

@@ -1,7 +1,7 @@
 //! The invariants, goals and scenarios of the token ring.
 
 use splitbrain::catalog::ScenarioRequest;
-use splitbrain::catalog::tables::{model, parameters, scenarios};
+use splitbrain::internal::tables::{model, parameters, scenarios};
 use splitbrain::play::Highlights;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{Goal, Invariant, NodeId, Nodes, RecoveryConfig, Scenario, To, Units, violated};

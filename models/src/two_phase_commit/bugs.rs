@@ -1,6 +1,6 @@
 //! The known bugs.
 
-splitbrain::catalog::tables::bugs! {
+splitbrain::internal::tables::bugs! {
     /// A known bug in a participant or the coordinator.
     pub enum Bug;
 

@@ -1,7 +1,7 @@
 //! The scenarios for two-phase commit.
 
 use splitbrain::catalog::ScenarioRequest;
-use splitbrain::catalog::tables::{applicable, model, parameters, scenarios};
+use splitbrain::internal::tables::{applicable, model, parameters, scenarios};
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{Goal, Scenario, Units};
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use splitbrain::explain::abbreviate;
+use splitbrain::internal::abbreviate;
 use splitbrain::invariants::{
     Durability, Linearizable, Register, RegisterOperation, RegisterOutput, Validity,
 };

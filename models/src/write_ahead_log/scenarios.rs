@@ -1,9 +1,9 @@
 //! The scenarios for the write-ahead log.
 
 use splitbrain::catalog::ScenarioRequest;
-use splitbrain::catalog::tables::{applicable, model, parameters, scenarios};
+use splitbrain::internal::tables::{applicable, model, parameters, scenarios};
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
-use splitbrain::{ClientId, Goal, NodeId, Scenario, To, Units};
+use splitbrain::{ClientId, Goal, NodeId, Scenario, To};
 
 use super::bugs::BUGS;
 use super::{Bug, Input, Key, Value, WriteAheadLog, invariants};
@@ -120,7 +120,6 @@ fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<WriteAheadLog>> {
 fn simulation() -> SimulationConfig<WriteAheadLog> {
     let kinds = FaultKinds { power: true, crashes: true, pauses: true, ..FaultKinds::NONE };
     SimulationConfig::default()
-        .lasts(20.s(), 20.s())
         .fault_kinds(kinds)
         .clients(3, client_request)
         .progress(invariants::answered())

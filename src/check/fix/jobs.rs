@@ -13,7 +13,7 @@ use crate::scenario::{InvariantKind, NO_PANIC, Scenario};
 use crate::shrink::fix_status::{
     bounded_by, contains, may_depend_on_samples, seems_within_constraint, stays_within_constraint,
 };
-use crate::simulate::{Rerun, SimulationConfig};
+use crate::simulate::Rerun;
 use crate::system::LivenessViolation;
 use crate::system::untyped::AnyScenario;
 use crate::util::lists::distinct;
@@ -160,10 +160,10 @@ impl FixRequest<'_> {
 
     #[inline]
     fn after_lasso(&self, file: &Counterexample, declared: AnyScenario) -> Vec<Job> {
-        let mut unbounded = Scenario { depth: None, constraint: None, ..declared.clone() };
+        let mut unbounded = Scenario { depth: None, constraints: Vec::new(), ..declared.clone() };
         let other_prefix = unbounded.prefix.take_if(|(_, steps)| !file.steps.starts_with(steps));
         let has_bounds =
-            declared.depth.is_some() || declared.constraint.is_some() || other_prefix.is_some();
+            declared.depth.is_some() || declared.has_constraint() || other_prefix.is_some();
 
         let mut jobs =
             vec![Job::Search(Scope::Declared, declared, self.search(file)), Job::RequireProof];
@@ -204,7 +204,7 @@ impl FixRequest<'_> {
         }
         let is_within = stays_within_constraint(original, trace);
         if !is_within {
-            bounded.constraint = None;
+            bounded.constraints.clear();
         }
         let is_optional = is_within
             && (declared.nodes, declared.links) == (restored.nodes, restored.links)
@@ -220,7 +220,9 @@ impl FixRequest<'_> {
         let mut near = Near { bounded, restored: restored.clone() };
         jobs.push(Job::SearchNear { near: near.clone(), is_optional });
         let may_be_excluded = is_within && !seems_within_constraint(original, trace);
-        near.bounded.constraint.take_if(|_| may_be_excluded);
+        if may_be_excluded {
+            near.bounded.constraints.clear();
+        }
         jobs.push(Job::WalkNear { near, walks, is_optional: !may_be_excluded });
 
         // This is needless if a search within narrower bounds on scheduling has found the file.
@@ -315,10 +317,7 @@ impl FixRequest<'_> {
             scenario.simulation.progress.take_if(|goal| !has_failed(goal.name));
             if self.engines == Engines::Search && scenario.lacks_scripts() {
                 // The generated requests are those of the model's other scenarios.
-                scenario.simulation = SimulationConfig {
-                    progress: scenario.simulation.progress,
-                    ..SimulationConfig::default()
-                };
+                scenario.keep_only_progress_goal();
             }
             scenario
         };

@@ -136,7 +136,7 @@ fn relaxed(strict: &AnyScenario) -> AnyScenario {
     scenario.retain_invariants(is_safety);
     scenario.goals.clear();
     scenario.timing_assumptions.clear();
-    scenario.input_guard = None;
+    scenario.input_guards.clear();
     scenario.may_crash = None;
     scenario.lost_only_when_down = false;
     scenario.clocks.apart = u64::MAX;

@@ -139,17 +139,17 @@ impl OpenRequest {
         if !self.events.is_empty() {
             request += &format!(", which emitted {}", self.events.join(", "));
         }
-        let text = match scenario.answered() {
-            Some(_) if self.is_given_up => {
+        let text = match scenario.awaits_answers() {
+            true if self.is_given_up => {
                 format!("{client} gave up on {request}, and has no answer to any later request")
             }
-            Some(_) => {
+            true => {
                 format!(
                     "{client} has no answer to {request}, after {}",
                     pluralize(attempts, "attempt")
                 )
             }
-            None => format!("{node} is not ready for another request after {request}"),
+            false => format!("{node} is not ready for another request after {request}"),
         };
         scenario.with_client_names(scenario.with_node_names(&abbreviate(&text)))
     }

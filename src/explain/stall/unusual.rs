@@ -94,7 +94,7 @@ pub(super) fn unusual_steps(
 fn concerns(scenario: &AnyScenario, step: &AnyStep, request: &OpenRequest) -> bool {
     match step.act {
         AnyAct::Input { client, .. } => client == request.client,
-        _ if scenario.answered().is_some() => false,
+        _ if scenario.awaits_answers() => false,
         AnyAct::Deliver { from, .. } | AnyAct::Drop { from, .. } if from == request.node => true,
         _ => step.node == request.node,
     }

@@ -20,7 +20,7 @@ use crate::explore::packed::sleep::SleepSet;
 use crate::explore::packed::values::{Values, bound_from_id};
 use crate::explore::packed::visited::Visited;
 use crate::explore::packed::worker::Worker;
-use crate::scenario::{Bound, ConstraintPredicate};
+use crate::scenario::Bound;
 use crate::system::Observations;
 use crate::util::parallel;
 
@@ -84,8 +84,7 @@ impl Core<'_> {
         worker: &mut Worker<W>,
     ) {
         let Worker { candidates, outside, outside_cache, .. } = worker;
-        let Some(constraint) = &self.scenario.constraint else { return };
-        if let ConstraintPredicate::Nodes(_) = constraint.within {
+        if !self.scenario.has_global_constraint() {
             if worker.expander.emitted_outside {
                 for (key, origin) in candidates.keys.iter().zip(&candidates.origins) {
                     let node = usize::from(origin.node);
@@ -139,7 +138,7 @@ impl Core<'_> {
         max_states: Option<usize>,
         threads: usize,
     ) -> Result<(), String> {
-        if self.scenario.constraint.is_some() {
+        if self.scenario.has_constraint() {
             parallel::for_each("constraint", threads, &mut *workers, &|_, worker| {
                 self.mark_outside(visited, values, worker)
             });

@@ -43,7 +43,7 @@ mod frontier;
 mod index;
 mod interned;
 mod key;
-pub(super) mod large;
+pub(crate) mod large;
 mod level;
 mod misses;
 mod node_values;

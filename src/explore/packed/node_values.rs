@@ -374,7 +374,7 @@ fn timers_blocked_by<'a>(
         for me in scenario.node_ids() {
             let awaits = mailbox.clone().any(|envelope| {
                 let flight = InFlightRef { from: envelope.from, to, message: &envelope.message };
-                scenario.rules().awaits(rule, me, &flight)
+                scenario.awaits(rule, me, &flight)
             });
             if awaits {
                 let (word, bit) = timer_bit(rule, me, scenario.nodes);

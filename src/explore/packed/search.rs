@@ -19,7 +19,7 @@ use crate::protocol::{ClientId, NodeId};
 use crate::recovery::interned::InternedParts;
 use crate::recovery::{Origin, OriginVisitor, Recovery};
 use crate::scenario::facts::{Facts, Reduction, StopReason};
-use crate::scenario::{Bound, ConstraintPredicate, Failure, InvariantKind, RefinementKind};
+use crate::scenario::{Bound, Failure, InvariantKind, RefinementKind};
 use crate::system::replay::replayed;
 use crate::system::untyped::{AnyScenario, AnyStep};
 use crate::system::{LastStep, SearchState, Start, Unaccepted, UnchangedMonitors};
@@ -83,10 +83,7 @@ impl<'a> Packed<'a> {
                 continue;
             }
             // The tables apply such a constraint only to the node that takes a step.
-            if scenario.constraint.as_ref().is_some_and(|constraint| {
-                matches!(constraint.within, ConstraintPredicate::Nodes(_))
-            }) && !scenario.includes(&state.world)
-            {
+            if !scenario.has_global_constraint() && !scenario.includes(&state.world) {
                 return Err("it starts outside the constraint on nodes".to_string());
             }
             let (reached, panics) = reached(scenario, &state, &goals);
@@ -387,7 +384,7 @@ impl Values<'_> {
     /// Returns whether the state with these ids is at a waypoint.
     pub(super) fn is_at(&self, waypoint: usize, ids: &[u32]) -> bool {
         let state = self.unpack(ids, false);
-        state.panicked.is_none() && self.scenario.rules().is_at(waypoint, &state.world.nodes)
+        state.panicked.is_none() && self.scenario.is_at(waypoint, &state.world.nodes)
     }
 
     /// Returns the violation for a nondeterministic handler.

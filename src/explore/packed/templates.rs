@@ -17,7 +17,7 @@ use crate::explore::packed::values::{Cause, Cost, HandlerResult, Values};
 use crate::explore::threads::Threads;
 use crate::protocol::node::try_user_code;
 use crate::protocol::{Links, NodeId};
-use crate::scenario::{InputGuard, Scope};
+use crate::scenario::Scope;
 use crate::system::MessageAction;
 use crate::system::search_state::other_acts;
 use crate::system::untyped::{AnyAct, Value};
@@ -395,11 +395,14 @@ impl Values<'_> {
             return Class::Exclusive;
         }
         let is_input = matches!(cause, Some(Cause::Input(_)));
-        match (&self.scenario.input_guard, extra.guard) {
-            (Some(InputGuard::Nodes(_) | InputGuard::World(_)), _) if is_input => Class::Exclusive,
-            (_, TICK_GUARD) => Class::Tick,
-            (_, 0) if self.is_order_dependent(extra.cost) => Class::Observed,
-            (_, 0) => Class::Free,
+        let has_guards = !self.scenario.input_guards.is_empty();
+        match extra.guard {
+            _ if is_input && has_guards && !self.scenario.guards_read_one_node() => {
+                Class::Exclusive
+            }
+            TICK_GUARD => Class::Tick,
+            0 if self.is_order_dependent(extra.cost) => Class::Observed,
+            0 => Class::Free,
             _ => Class::Exclusive,
         }
     }
@@ -407,9 +410,9 @@ impl Values<'_> {
     /// Returns the sleep bits that an outcome clears in addition to those of its class. This
     /// matters if an input is allowed depending on the node that it is about.
     fn wakes(&self, node_index: usize, cause: u32, before: u32, after: u32) -> u64 {
-        let Some(InputGuard::About(..)) = &self.scenario.input_guard else {
+        if !self.scenario.guards_read_one_node() {
             return 0;
-        };
+        }
         let subject =
             |input| self.scenario.input_subject(input).expect("every input is about a node");
         let mut wakes = 0;
@@ -422,8 +425,8 @@ impl Values<'_> {
         for (_, to, input) in &self.inputs {
             // An input that has just become available was not explored earlier.
             if subject(input).index() == node_index
-                && self.scenario.rules().guard_allows_about(input, after)
-                && !self.scenario.rules().guard_allows_about(input, before)
+                && self.scenario.guards_about_allow(input, subject(input), after)
+                && !self.scenario.guards_about_allow(input, subject(input), before)
             {
                 let to = self.scenario.node_ids().filter(|node| to.admits(*node));
                 wakes |= to
@@ -463,7 +466,7 @@ impl Values<'_> {
     pub(super) fn timer_guard(&mut self, tables: &mut Tables, me: NodeId, timer: &Value) -> u32 {
         let mut guard = vec![0; tables.timer_words];
         for rule in 0..self.scenario.timing_assumptions.len() {
-            if self.scenario.rules().is_held_back(rule, timer) {
+            if self.scenario.is_held_back(rule, timer) {
                 let (word, bit) = timer_bit(rule, me, self.scenario.nodes);
                 guard[word] |= bit;
             }

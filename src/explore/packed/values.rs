@@ -19,7 +19,7 @@ use crate::explore::packed::templates::{ActionKind, Template, Templates};
 use crate::explore::packed::trace::{NO_OUTCOME, PackedStep};
 use crate::protocol::{ClientId, NodeId, Panic};
 use crate::scenario::budget::Charge;
-use crate::scenario::{Bound, BudgetUsage, InputGuard, To};
+use crate::scenario::{Bound, BudgetUsage, To};
 use crate::system::untyped::{AnyAct, AnyNode, AnyScenario, AnyStep, AnyWatch, AnyWorld, Value};
 use crate::system::{MessageAction, Observations, SearchState};
 
@@ -170,17 +170,15 @@ impl<'a> Values<'a> {
             nodes: scenario.node_ids().map(|_| NodeTable::default()).collect(),
             timer_words: words,
             max_skew: (!scenario.clocks.of.is_empty()).then_some(scenario.clocks.apart),
-            input_guard: scenario.input_guard.as_ref().map(|guard| InputGuardCache {
+            input_guard: (!scenario.input_guards.is_empty()).then(|| InputGuardCache {
                 reads_messages: scenario.guard_reads_messages(),
                 inputs: values.inputs.len() as u32,
-                subjects: match guard {
-                    InputGuard::Nodes(_) | InputGuard::World(_) => Vec::new(),
-                    InputGuard::About(..) => {
-                        let inputs = values.inputs.iter();
-                        let subject =
-                            inputs.filter_map(|(.., input)| scenario.input_subject(input));
-                        subject.map(|node| u32::from(node.0)).collect()
-                    }
+                subjects: if scenario.guards_read_one_node() {
+                    let inputs = values.inputs.iter();
+                    let subjects = inputs.filter_map(|(.., input)| scenario.input_subject(input));
+                    subjects.map(|node| u32::from(node.0)).collect()
+                } else {
+                    Vec::new()
                 },
                 ..InputGuardCache::default()
             }),
@@ -486,7 +484,7 @@ impl<'a> Values<'a> {
                         (renaming.nodes[node].into(), input)
                     });
                     let (_, _, value) = &self.inputs[input as usize];
-                    self.scenario.guard_allows(world, NodeId::at(to), value)
+                    self.scenario.guards_allow(world, NodeId::at(to), value)
                 },
             )?;
             cache.results.put(row, column, 1 + u32::from(is_allowed));

@@ -151,6 +151,6 @@ fn reads_several_nodes(scenario: &AnyScenario) -> Option<String> {
     });
     let goal = scenario.goals.iter().find(|goal| matches!(goal.condition, GoalCondition::Nodes(_)));
     let name = invariant.map(|invariant| invariant.name).or(goal.map(|goal| goal.name));
-    let guard = scenario.input_guard.as_ref().map(|_| "the input guard".to_string());
+    let guard = scenario.input_guards.first().map(|_| "the input guard".to_string());
     name.map(|name| format!("`{name}`")).or(guard)
 }

@@ -261,7 +261,7 @@ impl Controls<'_> {
             Err(format!("{name} is paused. To delay a request, send it just before the pause"))
         } else if request.is_open && !scenario.retries() {
             Err(format!("the client waits for the answer to {text}, and never retries"))
-        } else if !scenario.guard_allows(world, me, &request.input) {
+        } else if !scenario.guards_allow(world, me, &request.input) {
             let reason = scenario.protocol.assumes().map(|claim| format!(": it assumes {claim}"));
             let reason = scenario.with_node_names(&reason.unwrap_or_default());
             Err(format!("this scenario rules out {text} in this state{reason}"))

@@ -260,7 +260,7 @@ impl LiveRun {
     fn assumptions(&self) -> Vec<String> {
         let scenario = &self.play.scenario;
         let timing =
-            scenario.timing_assumptions.iter().map(|assumption| assumption.sentence.to_string());
+            scenario.timing_assumptions.iter().map(|assumption| assumption.description.to_string());
         scenario.protocol.assumes().into_iter().chain(timing).collect()
     }
 

@@ -38,7 +38,7 @@ use crate::protocol::inner_node::InnerNode;
 use crate::protocol::random_inputs::RandomInputs;
 use crate::protocol::{
     Answered, ByzantineNodes, ClientId, Data, Embeds, Label, Node, NodeId, Occurrence, Outbox,
-    Protocol, Rules, RuntimeHooks, Shared, StateView, Steps, Summary, Terms,
+    Protocol, RuntimeHooks, Shared, StateView, Steps, Summary, Terms,
 };
 
 /// The protocol `P` over connections; see
@@ -301,10 +301,6 @@ impl<P: Protocol> Protocol for WithConnections<P> {
     }
 
     fn as_transitions(&self) -> Option<&dyn Steps<Self>> {
-        None
-    }
-
-    fn rules(&self) -> Option<&dyn Rules<Self>> {
         None
     }
 }

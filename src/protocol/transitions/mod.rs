@@ -317,13 +317,13 @@ fn enabled_on_entry<T: Transitions>(
     state: &T::State,
     out: &Outbox<T>,
 ) -> Vec<T::Action> {
-    if let Some(constraint) = &out.constraint {
+    if !out.constraints.is_empty() {
         if let Ok(actions) = try_user_code(|| system.enabled(state)) {
             return actions;
         }
         let node = Node { state: state.clone(), timers: Vec::new(), up: true, clock: out.clock() };
         let world = World { nodes: vec![Shared::new(node)], mail: vec![Default::default()] };
-        if !constraint.includes(system, &world) {
+        if !out.constraints.iter().all(|constraint| constraint.includes(system, &world)) {
             return Vec::new();
         }
     }

@@ -255,8 +255,7 @@ impl<'a> EditedReplay<'a> {
         let is_lost = count_drops(&self.original.steps) > 0 && one_in(self.stream, 3);
         let blocks = |flight: &InFlightRef<'_, _>| {
             (0..scenario.timing_assumptions.len()).any(|rule| {
-                scenario.rules().is_held_back(rule, timer)
-                    && scenario.rules().awaits(rule, node, flight)
+                scenario.is_held_back(rule, timer) && scenario.awaits(rule, node, flight)
             })
         };
         let flights = scenario.node_ids().zip(&self.state.world.mail).flat_map(|(to, mailbox)| {

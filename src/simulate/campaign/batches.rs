@@ -209,13 +209,12 @@ impl CampaignTotals {
                 ));
             }
         }
-        if let Some(constraint) = scenario.constraint.as_ref().filter(|_| results.at_constraint > 0)
-        {
+        if scenario.has_constraint() && results.at_constraint > 0 {
             add_note(format!(
                 "{} of {} ended at the state constraint: {}",
                 results.at_constraint,
                 words::pluralize(results.runs, "run"),
-                constraint.sentence
+                scenario.describe_constraints()
             ));
         }
         // Tolerate a few such runs: severe faults can leave no majority for a long time.

@@ -63,8 +63,9 @@ impl Fitted {
 
     /// Returns the notes on a result without a violation.
     pub(crate) fn notes(&self, scenario: &AnyScenario) -> Vec<Note> {
-        let faults =
-            self.fault_phase.filter(|time| self.is_scaled || *time > scenario.simulation.stormy);
+        let faults = self
+            .fault_phase
+            .filter(|time| self.is_scaled || *time > scenario.simulation.max_fault_phase());
         let cause = match scenario.profile().is_service {
             true => "some simulated runs have idle gaps",
             false => "simulated runs are fitted to the timers",
@@ -91,13 +92,10 @@ impl Fitted {
 
     /// Returns those notes that say what the runs have not reached.
     pub(super) fn untested(&self, scenario: &AnyScenario) -> Vec<Note> {
-        let requested = scenario.simulation.stormy;
+        let requested = scenario.simulation.max_fault_phase();
         let longest = self.fault_phase.filter(|time| self.is_shortened && *time < requested);
         let shortened = longest.map(|longest| {
-            let limit = match scenario.constraint {
-                Some(_) => "the step limit and the state constraint",
-                None => "the step limit",
-            };
+            let limit = if scenario.has_constraint() { "the step limit and the state constraint" } else { "the step limit" };
             Note::Other(format!(
                 "the longest fault phase was {longest} instead of {requested}, to stay within {limit}"
             ))

@@ -35,6 +35,7 @@ use splitbrain_invariants::interrupt::Interrupt;
 
 use crate::observer::{Observer, grace_for};
 use crate::protocol::{Protocol, Span, Step};
+use crate::scenario::FaultKinds;
 use crate::scenario::audit::KnownViolation;
 use crate::scenario::facts::{Note, ProgramCounts, TailRuns};
 use crate::scenario::unreplayable::UnreplayableRun;
@@ -414,7 +415,8 @@ fn report_legacy_campaign(
         ));
     }
     let mut legacy = scenario.clone();
-    legacy.simulation.named = true;
+    legacy.simulation.kinds = Some(FaultKinds::ALL);
+    legacy.simulation.repeats.get_or_insert(false);
     simulate(&legacy, campaign, Sampler::Timed, Extras::default(), observer)
 }
 

@@ -198,7 +198,7 @@ impl Rerun {
         let is_no_shorter = simpler.stormy >= self.plan.stormy && !waits(&self.plan);
         if waits(simpler)
             || is_no_shorter
-            || simpler.stormy >= shortest_fault_phase(scenario.simulation.stormy)
+            || simpler.stormy >= shortest_fault_phase(scenario.simulation.max_fault_phase())
         {
             return false;
         }

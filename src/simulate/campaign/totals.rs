@@ -109,7 +109,7 @@ impl CampaignState {
             return Err(format!("its goals are `{saved}`, and the scenario's are `{current}`"));
         }
         let saved = self.measures.counts.len();
-        let current = scenario.simulation.counts.len();
+        let current = scenario.count_names().len();
         if saved != current {
             return Err(format!(
                 "it has {}, and the scenario {current}",
@@ -157,14 +157,13 @@ pub(super) enum Resumed {
 
 /// Returns the first predicate of a simulation that captures a value.
 pub(super) fn capture_in(scenario: &AnyScenario) -> Option<Capture> {
-    Capture::find(&scenario.invariants, &scenario.goals)
-        .or_else(|| Capture::find(&[], scenario.simulation.progress.as_slice()))
+    Capture::find(&scenario.simulated_functions())
 }
 
 impl CampaignTotals {
     /// Returns the totals before the first run.
     pub(in crate::simulate) fn new(scenario: &AnyScenario, campaign: &Campaign) -> CampaignTotals {
-        let counts = vec![0; scenario.simulation.counts.len()];
+        let counts = vec![0; scenario.count_names().len()];
         let results = CampaignState {
             unmoved: UnchangedMonitors::initial(scenario).indices,
             goals: scenario.goals.iter().map(|goal| (goal.name.to_string(), 0)).collect(),

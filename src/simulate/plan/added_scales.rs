@@ -61,7 +61,7 @@ impl AddedScale {
 
 /// Returns whether `SimulationConfig::lasts` asks for a longer fault phase than other runs have.
 pub(super) fn has_long_phase(scenario: &AnyScenario, _: &PlanStrategy) -> bool {
-    scenario.simulation.stormy > LONGEST_BUSY_PHASE
+    scenario.simulation.max_fault_phase() > LONGEST_BUSY_PHASE
 }
 
 pub(super) fn for_given_length(pilots: &Pilots<'_>, turns: Every) -> Vec<AddedScale> {

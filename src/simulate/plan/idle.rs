@@ -48,8 +48,7 @@ pub(super) fn applies(scenario: &AnyScenario, strategy: &PlanStrategy) -> bool {
 /// Returns the longest fault phase of a run with idle gaps.
 fn longest_phase(scenario: &AnyScenario) -> Span {
     let config = &scenario.simulation;
-    let has_defaults = (config.stormy, config.healed) == (DEFAULT_PHASE, DEFAULT_PHASE);
-    if has_defaults { LONG_GAP * GAPS_PER_RUN } else { config.stormy }
+    if config.has_given_length() { config.max_fault_phase() } else { LONG_GAP * GAPS_PER_RUN }
 }
 
 pub(super) fn pause_all(scenario: &AnyScenario, at: Span, lasts: Span) -> Vec<TimedFault> {
@@ -82,7 +81,7 @@ pub(super) fn sample_with_pause(run: SampledRun<'_>, stream: &mut ChaCha8Rng) ->
     let end = end.min(longest_phase(scenario) / (1 + CATCH_UP));
 
     // At the start, no node has received a request that a peer or a client could retry.
-    let may_retry = scenario.nodes > 1 || scenario.simulation.answered.is_some();
+    let may_retry = scenario.nodes > 1 || scenario.awaits_answers();
     let is_late = !may_retry && chance(stream, 500_000);
     let at = if is_late { whole_millis(end.as_micros() / 2) } else { Span::ZERO };
     let lasts = end.saturating_sub(at);

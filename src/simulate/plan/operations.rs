@@ -18,7 +18,7 @@ impl<P: Protocol> Scenario<P> {
             names: operations.names,
             keys: operations.keys,
             sessions: self.simulation.clients,
-            awaits_responses: self.answered().is_some(),
+            awaits_responses: self.awaits_answers(),
             retries: self.retries(),
         })
     }
@@ -50,7 +50,7 @@ impl Workload {
              waits, retries, gives_up and repeats";
             return Some(why.to_string());
         }
-        if config.answered.is_none() && (retries || self.waits.is_some()) {
+        if !scenario.awaits_answers() && (retries || self.waits.is_some()) {
             let why = "the scenario's clients do not wait for responses, so they never retry; \
              leave out waits and retries";
             return Some(why.to_string());

@@ -92,7 +92,7 @@ impl PlanStrategy {
             may_crash: scenario.node_ids().filter(|node| scenario.can_crash(*node)).collect(),
             clocks: scenario.clocks.of.clone(),
             clock_error: scenario.clocks.tick.as_micros() * scenario.clocks.apart.div_ceil(2),
-            fault_phase: config.stormy,
+            fault_phase: config.max_fault_phase(),
             has_full_length: false,
             counted_timeouts: Vec::new(),
             scale: Scale::ONE,

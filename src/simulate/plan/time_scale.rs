@@ -122,9 +122,7 @@ impl<P: Protocol> Scenario<P> {
 
     /// Returns whether runs are fitted to the timers.
     pub(in crate::simulate) fn fits_runs(&self) -> bool {
-        let has_defaults =
-            (self.simulation.stormy, self.simulation.healed) == (DEFAULT_PHASE, DEFAULT_PHASE);
-        has_defaults && self.has_model_timers()
+        !self.simulation.has_given_length() && self.has_model_timers()
     }
 
     /// Returns the slowest of these timers. A deadline on a clock needs none, but comes before its last tick.

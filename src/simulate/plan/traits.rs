@@ -39,7 +39,7 @@ impl RunTraits {
             first.lasts >= SHORTEST_GAP && plan.faults == pause_all(scenario, first.at, first.lasts)
         };
 
-        let start = shortest_fault_phase(scenario.simulation.stormy);
+        let start = shortest_fault_phase(scenario.simulation.max_fault_phase());
         let warm_up = match run {
             // It may stop its faults at once.
             RunId::Paced(..) => Some(start),

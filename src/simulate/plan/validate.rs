@@ -259,7 +259,7 @@ pub(in crate::simulate) fn max_clients<P: Protocol>(scenario: &Scenario<P>) -> O
 
 /// Returns the kinds of fault that a plan may have: those that the scenario names or samples.
 fn kinds_of<P: Protocol>(scenario: &Scenario<P>) -> FaultKinds {
-    let named = scenario.simulation.kinds;
+    let named = scenario.simulation.kinds.unwrap_or(FaultKinds::ALL);
     let sampled = scenario.simulated_faults();
     FaultKinds { wipes: named.wipes || sampled.wipes, power: named.power || sampled.power, ..named }
 }

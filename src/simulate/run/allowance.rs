@@ -7,12 +7,11 @@ use splitbrain_invariants::interrupt::abandon;
 
 use crate::protocol::Span;
 use crate::protocol::adapters::usage::Usage;
-use crate::scenario::SimulationConfig;
+use crate::scenario::simulation::DEFAULT_STEPS;
 use crate::simulate::Tally;
 use crate::simulate::plan::strategy::{LONGEST_BUSY_PHASE, shortest_fault_phase};
 use crate::simulate::run::{PreparedScenario, Run};
 use crate::system::Start;
-use crate::system::untyped::AnyProtocol;
 
 /// With this many times the allowed messages in flight, a run cannot wait for its progress goal.
 const STORM_FACTOR: usize = 64;
@@ -96,14 +95,14 @@ impl Run<'_> {
         false
     }
 
-    /// Abandons a run in which machines do little but answer each other, unless the user has chosen a
+    /// Abandons a run in which machines do little but answer each other, unless the user has raised the
     /// limit on steps. The default limit would take minutes, and gigabytes.
     #[cold]
     pub(super) fn end_storm(&mut self) {
         self.limits.storm_check += STORM_STEPS;
         let (scenario, Tally { steps, delivered, .. }) = (self.scenario, &self.outcome.tally);
         if !scenario.is_model()
-            || scenario.simulation.steps != SimulationConfig::<AnyProtocol>::default().steps
+            || scenario.simulation.steps > DEFAULT_STEPS
             || steps.saturating_sub(*delivered) > steps / STORM_RATIO / scenario.nodes.pow(2) as u64
         {
             return;
@@ -117,7 +116,7 @@ impl Run<'_> {
             abandon(format!(
                 "{run} of seed {seed} is undecided: it has a storm of messages, with {delivered} \
                  deliveries in its first {steps} steps ({time}). Nodes may answer each other forever. \
-                 `check` ends such runs early and judges them, and setting SimulationConfig::steps \
+                 `check` ends such runs early and judges them, and raising SimulationConfig::steps \
                  lets them continue"
             ));
         }
@@ -134,7 +133,7 @@ impl Run<'_> {
     /// A progress goal must leave a protocol as much time to start as in any other run.
     fn may_stop_faults(&self) -> bool {
         let config = &self.scenario.simulation;
-        let warm_up = shortest_fault_phase(config.stormy.min(LONGEST_BUSY_PHASE));
+        let warm_up = shortest_fault_phase(config.max_fault_phase().min(LONGEST_BUSY_PHASE));
         self.now < self.faults.end.as_micros()
             && (config.progress.is_none() || self.now >= warm_up.as_micros())
     }

@@ -104,7 +104,7 @@ impl Run<'_> {
     /// A run must end at the tick that leaves the state constraint, and check nothing beyond it.
     fn may_skip_ticks(&self) -> bool {
         let times = || map_vec(&self.ticks.late, |clock| (clock.node, clock.due));
-        self.scenario.constraint.is_none() || self.cluster.allows_times(&times())
+        !self.scenario.has_constraint() || self.cluster.allows_times(&times())
     }
 
     /// Called when a fault begins or ends, which may change a clock.

@@ -6,6 +6,8 @@ use crate::protocol::{Protocol, Span};
 use crate::scenario::SimulationConfig;
 use crate::simulate::run::histogram::Bucket;
 use crate::simulate::run::measures::{Measures, SLICE, Slice};
+use crate::system::untyped::AnyScenario;
+use crate::util::lists::map_vec;
 
 /// Client metrics over all runs of a campaign.
 #[derive(Clone, PartialEq, Debug, Serialize)]
@@ -69,10 +71,18 @@ pub struct Availability {
 impl Measured {
     /// Summarizes `measures`, or returns `None` if the scenario measures nothing.
     pub fn of<P: Protocol>(config: &SimulationConfig<P>, measures: &Measures) -> Option<Measured> {
-        let counts = config.counts.iter().zip(&measures.counts);
-        let counts: Vec<(&'static str, u64)> =
-            counts.map(|((name, _), count)| (*name, *count)).collect();
-        let requests = config.answered.is_some().then(|| requests(measures));
+        let names = map_vec(&config.counts, |(name, _)| *name);
+        Measured::with(names, config.answered.is_some(), measures)
+    }
+
+    /// Like [`of`](Self::of), also for a scenario whose type is erased.
+    pub(crate) fn in_scenario(scenario: &AnyScenario, measures: &Measures) -> Option<Measured> {
+        Measured::with(scenario.count_names(), scenario.awaits_answers(), measures)
+    }
+
+    fn with(names: Vec<&'static str>, has_answers: bool, measures: &Measures) -> Option<Measured> {
+        let counts = Vec::from_iter(names.into_iter().zip(measures.counts.iter().copied()));
+        let requests = has_answers.then(|| requests(measures));
         (requests.is_some() || !counts.is_empty()).then_some(Measured { requests, counts })
     }
 }

@@ -5,8 +5,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::protocol::{ClientId, Protocol, Span};
-use crate::scenario::SimulationConfig;
+use crate::protocol::{ClientId, Span};
 use crate::simulate::run::histogram::Histogram;
 
 /// The length of a time slice in availability metrics.
@@ -126,16 +125,9 @@ pub(in crate::simulate) struct MetricsRecorder {
 }
 
 impl MetricsRecorder {
-    /// Creates a recorder for `clients` clients.
-    pub(in crate::simulate) fn new<P: Protocol>(
-        config: &SimulationConfig<P>,
-        clients: usize,
-    ) -> MetricsRecorder {
-        MetricsRecorder {
-            enabled: config.answered.is_some(),
-            since: vec![None; clients],
-            ..MetricsRecorder::default()
-        }
+    /// Creates a recorder for `clients` clients. Only clients that wait for answers can be measured.
+    pub(in crate::simulate) fn new(enabled: bool, clients: usize) -> MetricsRecorder {
+        MetricsRecorder { enabled, since: vec![None; clients], ..MetricsRecorder::default() }
     }
 
     /// Records a request, unless the client already has an open one.

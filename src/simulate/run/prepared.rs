@@ -107,7 +107,7 @@ impl<'a> PreparedScenario<'a> {
     ) -> Option<Journal> {
         let (scenario, skipped) = (self.scenario, result.counts.get(Counter::SkippedTicks).total);
         let may_have_progressed = result.stall.is_some() && !scenario.has_progress_event();
-        let may_have_ended = scenario.constraint.is_some() || may_have_progressed;
+        let may_have_ended = scenario.has_constraint() || may_have_progressed;
         if skipped == 0 || result.outcome.failure.is_none() || !may_have_ended {
             return None;
         }

@@ -76,8 +76,11 @@ impl Firings {
 impl Ticks {
     pub(super) fn of(scenario: &AnyScenario, strategy: &PlanStrategy) -> Ticks {
         let (key, only) = (RunKey { seed: 0, id: RunId::Timed(0) }, Some(NO_PANIC));
-        let length =
-            if scenario.fits_runs() { MAX_FAULT_PHASE } else { scenario.simulation.stormy };
+        let length = if scenario.fits_runs() {
+            MAX_FAULT_PHASE
+        } else {
+            scenario.simulation.max_fault_phase()
+        };
         let workload = strategy.sample(&mut key.stream(Purpose::Plan)).workload;
         let plan = Plan { workload, ..Plan::fault_free(length) };
         let prepared = PreparedScenario::new(scenario);

@@ -5,7 +5,9 @@ use std::sync::Arc;
 
 use crate::protocol::Protocol;
 use crate::scenario::invariant::Goal;
-use crate::scenario::{CheckFactory, Invariant, Scenario, TimerRule, Timers};
+use crate::scenario::{
+    CheckFactory, InputGuard, Invariant, Scenario, StateConstraint, TimerRule, TimingAssumption,
+};
 use crate::system::untyped::saved_values::Codec;
 use crate::system::untyped::typed::{Typed, world};
 use crate::system::untyped::value::Value;
@@ -39,6 +41,9 @@ pub struct Adapter<P: Protocol> {
     pub(super) invariant: fn(&Invariant<P>) -> AnyInvariant,
     pub(super) goal: fn(&Goal<P>) -> Goal<AnyProtocol>,
     pub(super) timer_rule: fn(&TimerRule<P>) -> AnyTimerRule,
+    pub(super) timing_assumption: fn(&TimingAssumption<P>) -> TimingAssumption<AnyProtocol>,
+    pub(super) input_guard: fn(&InputGuard<P>) -> InputGuard<AnyProtocol>,
+    pub(super) constraint: fn(&StateConstraint<P>) -> StateConstraint<AnyProtocol>,
 }
 
 impl<P: Protocol> Adapter<P> {
@@ -51,7 +56,12 @@ impl<P: Protocol> Adapter<P> {
             input: Value::of,
             invariant,
             goal: |goal| goal.clone().seen_through(),
-            timer_rule,
+            timer_rule: TimerRule::lifted,
+            timing_assumption: |assumption| {
+                assumption.lifted(|message: &Value| Some(message.as_typed()))
+            },
+            input_guard: |guard| guard.lifted(world::<P>),
+            constraint: |constraint| constraint.lifted(world::<P>),
         }
     }
 
@@ -85,15 +95,4 @@ impl<P: Protocol> Debug for Adapter<P> {
 fn invariant<P: Protocol>(invariant: &Invariant<P>) -> AnyInvariant {
     let incremental = invariant.incremental.clone().map(CheckFactory::lift);
     Invariant { incremental, ..invariant.clone().lifted(world::<P>) }
-}
-
-fn timer_rule<P: Protocol>(rule: &TimerRule<P>) -> AnyTimerRule {
-    let of = match &rule.of {
-        Timers::Exactly(timer) => Timers::Exactly(Value::of(timer.clone())),
-        other => {
-            let other = other.clone();
-            Timers::Seen(Arc::new(move |timer: &Value| other.include(timer.as_typed())))
-        }
-    };
-    TimerRule { name: rule.name.clone(), of, firing: rule.firing.clone() }
 }

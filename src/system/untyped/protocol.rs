@@ -10,22 +10,21 @@ use crate::protocol::adapters::usage::{SharedUsage, Usage};
 use crate::protocol::node::Knockout;
 use crate::protocol::{
     Answered, ByzantineNodes, ClientId, Connections, Embeds, Label, Node, NodeId, Occurrence,
-    Outbox, Protocol, RandomInputs, Rules, RuntimeHooks, Shared, StateView, Steps, Summary, Terms,
+    Outbox, Protocol, RandomInputs, RuntimeHooks, Shared, StateView, Steps, Summary, Terms,
 };
 use crate::scenario::audit::KnownViolation;
-use crate::scenario::{Failure, FunctionId, SampledOperation, To};
+use crate::scenario::{Failure, SampledOperation, To};
 use crate::system::untyped::numbered_cluster::ClusterFactory;
 use crate::system::untyped::recipes::Recipes;
 use crate::system::untyped::{
-    AnyNode, AnyOccurrence, AnyOutbox, AnyScenario, AnyState, AnyStep, AnyWorld, Codec, Value,
-    typed,
+    AnyNode, AnyOccurrence, AnyOutbox, AnyScenario, AnyState, AnyStep, Codec, Value, typed,
 };
 
 /// A type-erased protocol. The engines are compiled for this type only.
 #[derive(Clone)]
 pub struct AnyProtocol(pub(super) Arc<dyn ErasedProtocol>, Arc<CheckContext>);
 
-/// What the copies of an erased scenario share. `Scenario` is a released type, and has no field for it.
+/// What the copies of an erased scenario share.
 #[derive(Default)]
 struct CheckContext {
     usage: SharedUsage,
@@ -41,18 +40,16 @@ pub(crate) struct DuplicatedRun {
 }
 
 /// The object-safe interface to a protocol and to the functions of its scenario.
-pub(crate) trait ErasedProtocol:
-    Rules<AnyProtocol> + RuntimeHooks<AnyProtocol> + Debug + Send + Sync
-{
+pub(crate) trait ErasedProtocol: RuntimeHooks<AnyProtocol> + Debug + Send + Sync {
     /// Returns the protocol's configuration.
     fn protocol(&self) -> &dyn Any;
     fn dyn_cmp(&self, other: &AnyProtocol) -> Ordering;
+    /// Returns this protocol with the configuration of `like`.
+    fn configured(&self, like: &AnyProtocol) -> AnyProtocol;
     fn digest(&self) -> u64;
     /// Returns the sizes of a node and of a message in bytes, excluding heap memory.
     fn sizes(&self) -> (usize, usize);
     fn type_name(&self) -> &'static str;
-    /// Returns the predicate of the scenario's state constraint, if it has one.
-    fn constraint_id(&self) -> Option<FunctionId>;
     /// Starts a node.
     fn start(&self, out: &mut AnyOutbox) -> AnyState;
     /// Calls the handler for an occurrence at a node.
@@ -70,8 +67,6 @@ pub(crate) trait ErasedProtocol:
     fn describe_input(&self, input: &Value) -> Option<Label>;
     fn describe_event(&self, event: &Value) -> Option<Label>;
     fn visualize(&self, node: &AnyState, view: &mut StateView);
-    fn includes_node(&self, me: NodeId, node: &AnyNode) -> bool;
-    fn includes(&self, world: &AnyWorld) -> bool;
     fn request(&self, client: ClientId, number: u32) -> Option<(To, Value)>;
     fn operation(&self, sampled: &SampledOperation) -> Option<(To, Value)>;
     fn action(&self, timer: &Value) -> Option<String>;
@@ -79,7 +74,6 @@ pub(crate) trait ErasedProtocol:
     fn is_work(&self, timer: &Value) -> bool;
     fn leaves_out(&self) -> Option<String>;
     fn random_inputs(&self) -> Option<RandomInputs<Value>>;
-    fn awaits_answers(&self) -> bool;
     fn answered_by(&self, event: &Value) -> Option<(ClientId, u32)>;
     fn client_name(&self, client: ClientId) -> Option<&'static str>;
     fn assumes(&self) -> Option<String>;
@@ -156,11 +150,6 @@ impl AnyProtocol {
     /// Returns the name of the protocol's own type.
     pub(crate) fn type_name(&self) -> &'static str {
         self.0.type_name()
-    }
-
-    /// Returns the predicate of the scenario's state constraint, if it has one.
-    pub(crate) fn constraint_id(&self) -> Option<FunctionId> {
-        self.0.constraint_id()
     }
 
     /// Returns the factory of simulated clusters for a scenario of this protocol.
@@ -287,7 +276,8 @@ impl Protocol for AnyProtocol {
     }
 
     fn awaited_answers(&self) -> Option<Answered<Self>> {
-        self.0.awaits_answers().then_some(|_| super::scenario::via_rules())
+        // A function pointer cannot reach the typed one. Engines ask `Scenario::client_rule`.
+        None
     }
 
     fn client_name(&self, client: ClientId) -> Option<&'static str> {
@@ -318,10 +308,6 @@ impl Protocol for AnyProtocol {
         let mut node = crashed.clone();
         self.handle(&mut node, Occurrence::Restart, out);
         node
-    }
-
-    fn rules(&self) -> Option<&dyn Rules<Self>> {
-        Some(&*self.0)
     }
 }
 

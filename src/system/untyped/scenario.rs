@@ -5,12 +5,11 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 use crate::invariants::InvariantResult;
-use crate::protocol::{Data, Node, NodeId, Nodes, Protocol, Saved, Shared, Step, World};
+use crate::protocol::{Data, Node, Nodes, Protocol, Saved, Shared, Step, World};
 use crate::scenario::invariant::lift_check;
-use crate::scenario::simulation::{Answered, ClientRequest, Count};
+use crate::scenario::simulation::ClientRequest;
 use crate::scenario::{
-    ClientScript, ConstraintPredicate, InputGuard, NodesFn, Operations, Scenario, SimulationConfig,
-    StateConstraint, TimingAssumption, Waypoint,
+    ClientScript, EventUse, NodesFn, Operations, Scenario, SimulationConfig, Waypoint,
 };
 use crate::system::untyped::saved_values::{Codec, TypedCodec};
 use crate::system::untyped::value::{AnyState, Value};
@@ -25,6 +24,23 @@ impl<P: Protocol> Scenario<P> {
             Some(system) => Cow::Borrowed(system),
             None => Cow::Owned(untyped(self, Adapter::new(), None)),
         }
+    }
+
+    /// Returns the scenario with the protocol configuration of `like`.
+    pub(crate) fn configured(self, like: &P) -> Scenario<P> {
+        // An adapted model equals its copy from a file, which cannot run.
+        if self.protocol.as_transitions().is_some() && self.protocol == *like {
+            return self;
+        }
+
+        // An erased protocol contains its typed scenario, which `like` must not replace.
+        let mut protocol = like.clone();
+        if let Some(own) = (&self.protocol as &dyn Any).downcast_ref::<AnyProtocol>()
+            && let Some(erased) = (&mut protocol as &mut dyn Any).downcast_mut::<AnyProtocol>()
+        {
+            *erased = own.0.configured(erased);
+        }
+        Scenario { protocol, ..self }
     }
 }
 
@@ -42,20 +58,6 @@ impl<P: Saved> Scenario<P> {
     pub(crate) fn erased_saved_via(&self, adapter: Adapter<P>) -> AnyScenario {
         untyped(self, adapter, Some(Arc::new(TypedCodec(adapter))))
     }
-}
-
-/// The body of a function pointer whose arguments do not identify its typed original. Searches call
-/// the original through [`Scenario::rules`], and simulations through their typed cluster.
-pub(super) fn via_rules() -> ! {
-    unreachable!("only the typed function is called")
-}
-
-fn includes(protocol: &AnyProtocol, world: &AnyWorld) -> bool {
-    protocol.0.includes(world)
-}
-
-fn includes_node(protocol: &AnyProtocol, me: NodeId, node: &AnyNode) -> bool {
-    protocol.0.includes_node(me, node)
 }
 
 /// Erases the types of a scenario. This may be compiled without optimisation, so everything that the
@@ -87,19 +89,11 @@ fn untyped<P: Protocol>(
         links: scenario.links,
         keeps_timer_delays: scenario.keeps_timer_delays,
         timers: map_vec(&scenario.timers, adapter.timer_rule),
-        timing_assumptions: map_vec(&scenario.timing_assumptions, |assumption| TimingAssumption {
-            sentence: assumption.sentence,
-            of: |_| via_rules(),
-            awaits: |_, _| via_rules(),
-        }),
+        timing_assumptions: map_vec(&scenario.timing_assumptions, adapter.timing_assumption),
         scripts: map_vec(&scenario.scripts, |script| ClientScript {
             inputs: map_vec(&script.inputs, |(to, value)| (*to, input(value))),
         }),
-        input_guard: scenario.input_guard.as_ref().map(|guard| match guard {
-            InputGuard::Nodes(_) => InputGuard::Nodes(|_, _, _| via_rules()),
-            InputGuard::About(..) => InputGuard::About(|_| via_rules(), |_, _| via_rules()),
-            InputGuard::World(_) => InputGuard::World(|_, _, _| via_rules()),
-        }),
+        input_guards: map_vec(&scenario.input_guards, adapter.input_guard),
         faults: scenario.faults,
         may_crash: scenario.may_crash.clone(),
         lost_only_when_down: scenario.lost_only_when_down,
@@ -107,17 +101,12 @@ fn untyped<P: Protocol>(
         invariants: map_vec(&scenario.invariants, adapter.invariant),
         goals: map_vec(&scenario.goals, adapter.goal),
         depth: scenario.depth,
-        constraint: scenario.constraint.as_ref().map(|constraint| StateConstraint {
-            sentence: constraint.sentence,
-            within: match constraint.within {
-                ConstraintPredicate::World(_) => ConstraintPredicate::World(includes),
-                ConstraintPredicate::Nodes(_) => ConstraintPredicate::Nodes(includes_node),
-            },
-        }),
+        constraints: map_vec(&scenario.constraints, adapter.constraint),
         prefix: scenario.prefix.as_ref().map(|(name, steps)| (*name, map_vec(steps, step))),
-        waypoints: map_vec(&scenario.waypoints, |waypoint| Waypoint {
-            sentence: waypoint.sentence,
-            reached: |_, _| via_rules(),
+        waypoints: map_vec(&scenario.waypoints, Waypoint::lifted),
+        typed_events: Some(EventUse {
+            client_rule: scenario.client_rule(),
+            counts: scenario.count_names(),
         }),
         simulation: untyped_config(&scenario, adapter),
         protocol: adapter.wrap(scenario, codec),
@@ -175,11 +164,10 @@ fn untyped_config<P: Protocol>(
         request: |protocol: &AnyProtocol, sampled| protocol.0.operation(sampled),
     });
     SimulationConfig {
-        stormy: config.stormy,
-        healed: config.healed,
+        fault_phase: config.fault_phase,
+        recovery_phase: config.recovery_phase,
         steps: config.steps,
         kinds: config.kinds,
-        named: config.named,
         keeps: config.keeps,
         clients: config.clients,
         repeats: config.repeats,
@@ -187,11 +175,10 @@ fn untyped_config<P: Protocol>(
             |protocol, client, number| protocol.0.request(client, number)
         }),
         operations,
-        answered: scenario.answered().map(|_| -> Answered<AnyProtocol> { |_| via_rules() }),
         progress: config.progress.as_ref().map(adapter.goal),
-        counts: map_vec(&config.counts, |(name, _)| -> Count<AnyProtocol> {
-            (*name, |_| via_rules())
-        }),
+        // `Scenario::typed_events` stands for these.
+        answered: None,
+        counts: Vec::new(),
     }
 }
 

@@ -13,13 +13,10 @@ use crate::protocol::random_inputs::RandomInputs;
 use crate::protocol::runtime::Wrapper;
 use crate::protocol::transitions::LoopAdvice;
 use crate::protocol::{
-    ByzantineNodes, ClientId, Connections, Embeds, InFlightRef, Label, Mailbox, Node, NodeId,
-    Occurrence, Outbox, Protocol, Rules, Shared, StateExpander, StateView, Steps, Summary, Terms,
-    World,
+    ByzantineNodes, ClientId, Connections, Embeds, Label, Mailbox, Node, NodeId, Occurrence,
+    Outbox, Protocol, Shared, StateExpander, StateView, Steps, Summary, Terms, World,
 };
-use crate::scenario::{
-    ConstraintPredicate, FunctionId, InputGuard, SampledOperation, Scenario, To,
-};
+use crate::scenario::{SampledOperation, Scenario, To};
 use crate::system::untyped::numbered_cluster::ClusterFactory;
 use crate::system::untyped::saved_values::Codec;
 use crate::system::untyped::typed_cluster::{TypedClusterFactory, typed};
@@ -86,6 +83,10 @@ impl<P: Protocol> ErasedProtocol for Typed<P> {
         self.scenario.protocol.cmp(Embeds::<P>::inner(other))
     }
 
+    fn configured(&self, like: &AnyProtocol) -> AnyProtocol {
+        self.rewrap(Embeds::<P>::inner(like).clone())
+    }
+
     fn digest(&self) -> u64 {
         digest(&self.scenario.protocol)
     }
@@ -96,13 +97,6 @@ impl<P: Protocol> ErasedProtocol for Typed<P> {
 
     fn type_name(&self) -> &'static str {
         std::any::type_name::<P>()
-    }
-
-    fn constraint_id(&self) -> Option<FunctionId> {
-        Some(FunctionId::at(match self.scenario.constraint.as_ref()?.within {
-            ConstraintPredicate::World(predicate) => predicate as usize,
-            ConstraintPredicate::Nodes(predicate) => predicate as usize,
-        }))
     }
 
     fn start(&self, out: &mut AnyOutbox) -> AnyState {
@@ -197,14 +191,6 @@ impl<P: Protocol> ErasedProtocol for Typed<P> {
         self.scenario.protocol.summarize(&node.as_typed::<P>().state, summary);
     }
 
-    fn includes_node(&self, me: NodeId, outer: &AnyNode) -> bool {
-        self.scenario.includes_node(me, &node(outer))
-    }
-
-    fn includes(&self, outer: &AnyWorld) -> bool {
-        self.scenario.includes(&world(outer))
-    }
-
     fn request(&self, client: ClientId, number: u32) -> Option<(To, Value)> {
         let (to, input) =
             self.scenario.simulation.request?(&self.scenario.protocol, client, number)?;
@@ -236,10 +222,6 @@ impl<P: Protocol> ErasedProtocol for Typed<P> {
 
     fn random_inputs(&self) -> Option<RandomInputs<Value>> {
         Some(self.scenario.protocol.random_inputs()?.map(Value::of))
-    }
-
-    fn awaits_answers(&self) -> bool {
-        self.scenario.protocol.awaited_answers().is_some()
     }
 
     fn answered_by(&self, event: &Value) -> Option<(ClientId, u32)> {
@@ -288,7 +270,7 @@ impl<P: Protocol> Typed<P> {
         handler: impl FnOnce(&mut Outbox<P>) -> T,
     ) -> T {
         let constrained = |out: &mut Outbox<P>| {
-            out.constraint = self.scenario.constraint_predicate();
+            self.scenario.constrain(out);
             out.knockout = self.knockout;
             handler(out)
         };
@@ -446,47 +428,5 @@ impl<P: Protocol> Connections<AnyProtocol> for Typed<P> {
         let mut node = crashed.clone();
         self.handle(&mut node, Occurrence::Wiped, out);
         node
-    }
-}
-
-impl<P: Protocol> Rules<AnyProtocol> for Typed<P> {
-    fn configured(&self, like: &AnyProtocol) -> AnyProtocol {
-        self.rewrap(Embeds::<P>::inner(like).clone())
-    }
-
-    fn is_held_back(&self, assumption: usize, timer: &Value) -> bool {
-        self.scenario.is_held_back(assumption, timer.as_typed())
-    }
-
-    fn awaits(&self, assumption: usize, me: NodeId, flight: &InFlightRef<'_, AnyProtocol>) -> bool {
-        let InFlightRef { from, to, message } = *flight;
-        self.scenario.awaits(assumption, me, &InFlightRef { from, to, message: message.as_typed() })
-    }
-
-    fn input_subject(&self, input: &Value) -> Option<NodeId> {
-        self.scenario.input_subject(input.as_typed())
-    }
-
-    fn guard_allows_about(&self, input: &Value, about: &AnyNode) -> bool {
-        self.scenario.guard_allows_about(input.as_typed(), &node(about))
-    }
-
-    fn guard_allows(&self, outer: &AnyWorld, me: NodeId, input: &Value) -> bool {
-        // Convert only what the guard reads.
-        let inner = match self.scenario.input_guard {
-            Some(InputGuard::About(subject, _)) => {
-                let about = outer.nodes.get(subject(input.as_typed()).index());
-                return about.is_some_and(|about| self.guard_allows_about(input, about));
-            }
-            Some(InputGuard::World(_)) => world(outer),
-            Some(InputGuard::Nodes(_)) | None => {
-                World { nodes: nodes(&outer.nodes), mail: Vec::new() }
-            }
-        };
-        self.scenario.guard_allows(&inner, me, input.as_typed())
-    }
-
-    fn is_at(&self, waypoint: usize, outer: &AnyNodes) -> bool {
-        self.scenario.is_at(waypoint, &nodes(outer))
     }
 }

@@ -18,7 +18,6 @@ use linux as system;
 use macos_and_windows as system;
 
 /// The warning of a check for which [`allowed`] is `None`.
-#[doc(hidden)]
 pub const UNMEASURED: &str = "memory cannot be measured on this system, so checks have no default \
                               limit, and one that needs too much may be killed without a verdict";
 

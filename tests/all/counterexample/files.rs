@@ -4,7 +4,7 @@ use std::fs;
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::process::Command;
 
-use splitbrain::counterexample::write_whole;
+use splitbrain::internal::write_whole;
 use test_support::deadline::TimedCommand;
 use test_support::files::read_text;
 

@@ -2,11 +2,13 @@
 
 use std::path::Path;
 
-use splitbrain::counterexample::{Counterexample, FileError, FoundBy, write_whole};
+use splitbrain::counterexample::{Counterexample, FileError, FoundBy};
 use splitbrain::engine::{Replay, replay};
+use splitbrain::internal::write_whole;
 use splitbrain::report::{ReplayOutcome, ReplayReport};
 use splitbrain::shrink::Minimality;
 use splitbrain::{Act, ClientId, Faults, Invariant, Links, NodeId, Scenario, Step, To};
+use test_support::engine::edited;
 use test_support::engine::require;
 use test_support::files::file_names;
 use test_support::golden::{pin, pin_case};
@@ -197,7 +199,7 @@ fn a_file_is_saved_atomically() {
 
 #[test]
 fn a_file_restores_the_links_and_the_cluster_it_was_saved_with() {
-    let fifo = Scenario { nodes: 3, ..scenario().links(Links::Fifo) };
+    let fifo = edited(scenario().links(Links::Fifo), |it| it.nodes = 3);
     let steps = vec![
         input_step(0, Order::Send(B, 1)),
         input_step(0, Order::Send(B, 2)),

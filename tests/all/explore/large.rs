@@ -16,6 +16,7 @@ use splitbrain::{NodeId, Nothing, Outbox, Protocol, Scenario, Units, data};
 use test_support::compare::modes::{Interrupter, assert_same_in_every_mode, with_workers};
 use test_support::each::with_each;
 use test_support::effort;
+use test_support::engine::edited;
 use test_support::engine::run_search;
 use test_support::files::{contents, read_text};
 use test_support::golden::{first_clause, pin, pin_masked};
@@ -238,7 +239,7 @@ fn the_checkpoint_of_another_search_is_refused() {
     // The value after a key of `search.txt` may be a hash.
     let pin_up_to = |key: &str, error: String| pin(error.split_once(key).expect(&error).0);
     pin_up_to("settings of the scenario: ", refused(&counting(3), &limits));
-    pin(&refused(&Scenario { depth: Some(2), ..scenario.clone() }, &limits));
+    pin(&refused(&edited(scenario.clone(), |it| it.depth = Some(2)), &limits));
     pin(&refused(&scenario, &Limits { keep_obsolete: true, ..limits.clone() }));
     pin(&refused(&scenario, &Limits { reference: true, ..limits.clone() }));
     STRIDE.store(2, Ordering::Relaxed);

@@ -328,12 +328,10 @@ fn earlier_settings_are_kept_and_treat_a_byzantine_node_as_down() {
 
 #[test]
 fn invalid_byzantine_nodes_are_reported() {
-    let table: [fn(); 5] = [
+    let table: [fn(); 3] = [
         || drop(three(false).with_byzantine([(NodeId(3), vec![1])])),
         || drop(three(false).with_byzantine([(BYZANTINE, vec![1]), (BYZANTINE, vec![2])])),
         || drop(with_byzantine(three(false)).with_byzantine([(NodeId(1), vec![1])])),
-        || drop(with_byzantine(three(false).constraint("anywhere", |_, _| true))),
-        || drop(with_byzantine(three(false).input_guard(|_, _, _| true))),
     ];
     for misuse in table {
         pin_panic(misuse);

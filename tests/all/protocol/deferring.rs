@@ -212,8 +212,9 @@ fn a_run_delivers_a_deferred_message_as_soon_as_it_can_and_a_crash_discards_it()
     };
     let once = |numbers: &[u8]| {
         let mut scenario = scenario(Links::Unordered, numbers);
-        scenario.simulation = scenario
-            .simulation
+        *scenario.simulation_config_mut() = scenario
+            .simulation_config()
+            .clone()
             .clients(1, |_, _, serial| (serial == 0).then_some((To::Node(SENDER), ())));
         scenario
     };
@@ -325,7 +326,8 @@ fn a_run_is_not_quiescent_while_a_deferred_message_can_be_delivered() {
     );
     let mut scenario = Scenario::new("gate", Gate, 2).links(Links::Fifo).invariant(all_through);
     let goal = Goal::nodes("through", "All are through.", last);
-    scenario.simulation = scenario.simulation.lasts(2.s(), 20.s()).progress(goal);
+    let config = scenario.simulation_config().clone().lasts(2.s(), 20.s()).progress(goal);
+    scenario = scenario.simulation(config);
     let plan = Plan { loss: 500_000, ..fault_free() };
     for seed in 0..20 {
         let (outcome, steps) = record(&scenario, &plan, (seed, 0), None);

@@ -180,7 +180,9 @@ fn a_run_on_each_network_is_the_same_whether_it_is_recorded_or_not() {
 fn a_network_that_loses_everything_loses_nothing_after_faults_stop() {
     let lossy = Link { loss: Loss::Independent(1_000_000), ..link(1) };
     let mut scenario = beacons(2);
-    scenario.simulation = scenario.simulation.lasts(500.ms(), 400.ms()).progress(receives_goal());
+    let config =
+        scenario.simulation_config().clone().lasts(500.ms(), 400.ms()).progress(receives_goal());
+    scenario = scenario.simulation(config);
     let plan =
         with_network(network(Topology::Mesh, lossy), Plan { stormy: 500.ms(), ..fault_free() });
     let executed = executed(&scenario, &plan, 1);

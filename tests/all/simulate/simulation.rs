@@ -279,8 +279,12 @@ fn each_kind_of_fault_is_sampled_only_where_it_is_allowed() {
     ];
     for (allowed, kinds) in kinds.into_iter().enumerate() {
         let mut scenario = with_clocks(10);
-        scenario.simulation =
-            scenario.simulation.lasts(5.s(), 0.s()).fault_kinds(kinds).repeats(false);
+        *scenario.simulation_config_mut() = scenario
+            .simulation_config()
+            .clone()
+            .lasts(5.s(), 0.s())
+            .fault_kinds(kinds)
+            .repeats(false);
         scenario.protocol.beats = 500;
         let tally = simulate_runs(&scenario, 20).tally;
         for (kind, count) in counts.iter().enumerate() {
@@ -294,8 +298,9 @@ fn a_run_without_progress_after_faults_stop_fails_with_the_name_of_the_goal() {
     let lasting = |beats| {
         let mut scenario = beacons(2);
         scenario.protocol.beats = beats;
-        scenario.simulation = scenario
-            .simulation
+        *scenario.simulation_config_mut() = scenario
+            .simulation_config()
+            .clone()
             .lasts(1.s(), 1.s())
             .fault_kinds(FaultKinds::NONE)
             .repeats(false)
@@ -359,7 +364,8 @@ fn invariants_of_every_scope_are_checked_in_runs_and_their_records_replay() {
         let steps = executed.steps.len();
         let replayed = replay(&scenario, &executed.steps, Some(name));
         assert_eq!(replayed, Replay::Breaks { steps, violation }, "at its last step");
-        scenario.simulation = scenario.simulation.lasts(5.s(), 0.s());
+        let config = scenario.simulation_config().clone().lasts(5.s(), 0.s());
+        scenario = scenario.simulation(config);
         let failure = simulate_runs(&scenario, 40).failure.expect(name);
         assert!(failure.replays, "{name}: {:?}", failure.violation);
     }

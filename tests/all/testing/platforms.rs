@@ -2,7 +2,8 @@
 
 use std::process::Command;
 
-use splitbrain::testing::{self, memory};
+use splitbrain::internal::memory;
+use splitbrain::testing::{self};
 use splitbrain::{Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, Verdict, data, violated};
 use test_support::child::{in_child, in_limited_child};
 use test_support::deadline::TimedCommand;

@@ -121,3 +121,22 @@ impl Observer for StateLimit {
         is_full.then(|| "out of memory".to_string())
     }
 }
+
+/// Returns the scenario with a change to its public fields.
+pub fn edited<P: Protocol>(
+    mut scenario: Scenario<P>,
+    edit: impl FnOnce(&mut Scenario<P>),
+) -> Scenario<P> {
+    edit(&mut scenario);
+    scenario
+}
+
+/// Returns the scenario with a change to the scripts of its clients.
+pub fn with_scripts<P: Protocol>(
+    scenario: Scenario<P>,
+    edit: impl FnOnce(&mut Vec<Vec<(splitbrain::To, P::Input)>>),
+) -> Scenario<P> {
+    let mut scripts = splitbrain::internal::client_scripts(&scenario);
+    edit(&mut scripts);
+    scripts.into_iter().fold(scenario.without_clients(), Scenario::client)
+}

@@ -1,6 +1,6 @@
 //! A user of `play` who disturbs a running cluster at random.
 
-use splitbrain::play::{Action, LiveRun};
+use splitbrain::internal::{Action, LiveRun};
 
 use crate::random::Rng;
 

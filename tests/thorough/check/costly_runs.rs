@@ -155,7 +155,7 @@ fn a_pass_counts_its_shortened_runs_alike_with_any_threads() {
 #[test]
 fn a_run_that_reaches_the_step_limit_before_its_deadline_is_no_pass() {
     let mut scenario = failover(Some(86_400), true);
-    scenario.simulation.steps = 300_000;
+    scenario.simulation_config_mut().steps = 300_000;
     let checked = scenario.check_using(&budget(0.03));
     panic_message(|| checked.assert_no_violation());
     assert!(checked.facts().omitted.iter().any(|it| matches!(it, Omission::TruncatedRuns { .. })));

@@ -1,8 +1,9 @@
 //! Checks of protocols that must not pass without having done their work.
 
 use splitbrain::conformance::{Handlers, Log, Suite};
-use splitbrain::engine::{NoObserver, RuntimeHooks, SearchState};
+use splitbrain::engine::{NoObserver, SearchState};
 use splitbrain::explore::{Limits, explore};
+use splitbrain::internal::RuntimeHooks;
 use splitbrain::report::StopReason;
 use splitbrain::settings::TimerBound;
 use splitbrain::{
@@ -108,7 +109,7 @@ fn the_recovery_search_and_the_reference_search_obey_the_memory_limit() {
 fn a_checkpoint_does_not_vouch_for_another_predicate() {
     let invariant = |check| counters(3, 2).invariant(Invariant::nodes("low", "Low.", check));
     let goal = |reached| counters(3, 2).goal(Goal::nodes("far", "Far.", reached));
-    let constraint = |within| {
+    let constraint = |within: fn(&_, &splitbrain::World<_>) -> bool| {
         invariant(|_, nodes| require(nodes[1].state < 3, "high")).constraint("bounded", within)
     };
     let cases = [

@@ -7,6 +7,7 @@ use splitbrain::shrink::{Effort, shrink};
 use splitbrain::simulate::{Campaign, SimulationConfig};
 use splitbrain::testing::{CheckOptions, Checked, SimulationOptions, assert_reproduces};
 use splitbrain::*;
+use test_support::engine::with_scripts;
 use test_support::engine::{request, require, run_campaign};
 use test_support::golden::panic_message;
 
@@ -92,7 +93,7 @@ fn either_line_can_be_set_aside_without_the_other() {
 
 #[test]
 fn a_line_is_named_as_the_report_prints_it_and_not_by_a_part() {
-    let only_reads = Scenario { scripts: scenario(false).scripts[..1].to_vec(), ..scenario(false) };
+    let only_reads = with_scripts(scenario(false), |scripts| scripts.truncate(1));
     let message = panic_message(|| only_reads.explore().assert_holds());
     let printed = message.split_whitespace().find(|word| word.contains("panic_lines.rs:")).unwrap();
     for text in [printed.to_string(), format!("panicked at {printed}")] {

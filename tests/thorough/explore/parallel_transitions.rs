@@ -14,6 +14,7 @@ use splitbrain::{Act, Enabled, Fairness, Scenario, StateStorage, Transitions, da
 use test_support::compare::threads::on_any_threads;
 use test_support::deadline::wait_until;
 use test_support::effort::cases;
+use test_support::engine::edited;
 use test_support::engine::run_search;
 
 /// A pseudorandom graph on the numbers below `size`. Each `Option` is a number with a special role.
@@ -83,7 +84,7 @@ impl<const COMPACT: bool> Scrambled<COMPACT> {
         if has_liveness {
             scenario = scenario.always_eventually("live", "Again.", |_, state| state.0 % 7 == 0);
         }
-        Scenario { depth, ..scenario }
+        edited(scenario, |it| it.depth = depth)
     }
 }
 

@@ -188,9 +188,9 @@ fn implementations() -> impl Strategy<Value = Scenario<Table>> {
         if !reducible {
             return scenario;
         }
-        scenario.constraint = None;
+        scenario = scenario.without_constraint();
         scenario.faults.wipes = 0;
-        scenario.timing_assumptions.clear();
+        scenario = scenario.without_timing_assumptions();
         if symmetric {
             scenario.protocol = make_symmetric(scenario.protocol, scenario.nodes, None);
             scenario.timers.remove(1);
@@ -320,7 +320,8 @@ proptest! {
         reads in reads(),
         (run, pick) in (0..1_000_u64, any::<usize>()),
     ) {
-        (scenario.simulation.steps, scenario.constraint) = (40, None);
+        scenario.simulation_config_mut().steps = 40;
+scenario = scenario.without_constraint();
         let plan = plan_of(&scenario, 1, run);
         let (outcome, trace) = record(&scenario, &plan, (1, run), None);
         if outcome.violation.is_some() {

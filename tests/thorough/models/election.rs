@@ -3,6 +3,7 @@
 mod invariants;
 
 use splitbrain::engine::{Replay, replay};
+use splitbrain::internal::client_scripts;
 use splitbrain::{Act, ClientId, NodeId, Scenario, Step};
 use splitbrain_models::election::{Election, ElectionModel, Input, Message, bully};
 use test_support::catalog::typed::{self, Counts, Settings};
@@ -68,7 +69,7 @@ fn without_its_assumption_the_bully_breaks_in_two_steps() {
 fn messages_are_lost_only_at_crashed_nodes() {
     let scenario = scenario("bully", &[("callers", 1)]);
     let (n0, n2) = (NodeId(0), NodeId(2));
-    let called = scenario.scripts[0].inputs[0].1;
+    let called = client_scripts(&scenario)[0][0].1;
     let call = Step::new(n0, Act::Input { client: ClientId(0), input: called });
     let lost = Act::Drop { from: n0, message: Message::Bully(bully::Message::Election) };
     let lost = Step::new(n2, lost);

@@ -5,6 +5,7 @@
 //! `no-bump-on-accept` it does neither. These tests separate the two halves of that bug.
 
 use splitbrain::engine::Embeds;
+use splitbrain::internal::client_scripts;
 use splitbrain::settings::TimerBound;
 use splitbrain::{Links, NodeId, Outbox, Protocol, Scenario, data};
 use splitbrain_models::paxos::{
@@ -115,8 +116,8 @@ fn three_ballots(highest: bool) -> Scenario<LiteralPaxos> {
     let mut scenario = Scenario::new("to-the-letter", protocol, retry.nodes)
         .links(Links::Set)
         .timer("retries", |_| true, TimerBound::Turns(vec![NodeId(3)]));
-    for script in retry.scripts {
-        scenario = scenario.client(script.inputs);
+    for script in client_scripts(&retry) {
+        scenario = scenario.client(script);
     }
     for invariant in retry.invariants {
         scenario = scenario.invariant(invariant.seen_through());

@@ -101,8 +101,10 @@ fn membership_changes_work_together_with_every_other_feature() {
         options.reads = reads;
         options.pre_vote = pre_vote;
         options.compact = Some(3);
-        scenario.simulation =
-            scenario.simulation.clients(4, |_, client, serial| next_input(client, serial));
+        *scenario.simulation_config_mut() = scenario
+            .simulation_config()
+            .clone()
+            .clients(4, |_, client, serial| next_input(client, serial));
         scenario = scenario
             .goal(Goal::seen("read", "A read is answered without the log.", |_, observed| {
                 matches!(observed, Observed::Event { event: Event::Read { .. }, .. })

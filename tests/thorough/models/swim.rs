@@ -20,7 +20,7 @@ fn scenario(name: &str, settings: Settings<'_>) -> Scenario<Swim> {
 fn without_timing_assumptions_a_healthy_member_is_declared_dead() {
     pin_lines(&scenario("patient", &[]).exploration_bounds());
     let mut untimed = scenario("patient", &[("suspicion", 0)]);
-    untimed.timing_assumptions.clear();
+    untimed = untimed.without_timing_assumptions();
     pin_lines(&untimed.exploration_bounds());
     let report = run_search(&untimed, &typed::only("no-false-death", 100_000));
     pin(&report.found[0].reason);

@@ -2,7 +2,7 @@
 
 use splitbrain::catalog::{AnyModel, BugInfo, Engine};
 use splitbrain::explore::Limits;
-use splitbrain::testing::memory::cores;
+use splitbrain::internal::memory::cores;
 use test_support::each::with_each;
 use test_support::engine::{explore_model, is_wide, request};
 

@@ -221,7 +221,8 @@ fn simulation_finds_every_bug_with_power_cuts_and_none_without() {
         let failure = found.failure.expect("a run that failed");
         assert!(failure.replays, "{bug:?}: {}", failure.violation.reason);
         let mut no_power_cuts = scenario(Some(bug));
-        no_power_cuts.simulation.kinds.power = false;
+        let kinds = FaultKinds { power: false, ..no_power_cuts.simulated_faults() };
+        no_power_cuts.simulation_config_mut().kinds = Some(kinds);
         let result = simulate_runs(&no_power_cuts, 50);
         assert!(matches!(result.verdict, Verdict::Holds { .. }), "{bug:?}: {}", result.verdict);
     }
@@ -236,8 +237,7 @@ fn the_disk_state_after_a_crash_is_recorded_and_replayed() {
     let (outcome, steps) = record(&scenario, &plan, (1, 0), None);
     assert_eq!(outcome.violation, None);
     let torn = |written: &Written<u8>| matches!(written, Written::Torn);
-    let unbound =
-        Scenario { faults: Faults { crashes: 99, restarts: 99, ..Faults::NONE }, ..scenario };
+    let unbound = scenario.faults(Faults { crashes: 99, restarts: 99, ..Faults::NONE });
     let state = replay_all(&unbound, &steps).expect("every step can happen");
     let page = &state.world.nodes[0].state;
     assert!(!page.disk.records().iter().any(torn), "torn ones are cut off");

@@ -4,6 +4,7 @@
 use proptest::prelude::*;
 use proptest::test_runner::TestCaseResult;
 use splitbrain::engine::{Replay, replay, replay_all};
+use splitbrain::internal::is_within_constraints;
 use splitbrain::settings::Clocks;
 use splitbrain::simulate::{Sampler, SimulationConfig, plan_of, record};
 use splitbrain::{
@@ -108,10 +109,9 @@ fn agrees_with_its_replay(scenario: &Scenario<Table>, seed: u64, run: u64) -> Te
     prop_assert_eq!(outcome.violation.map(|violation| (steps.len(), violation)), replayed);
 
     // A replay ignores the state constraint, which only the last step may leave.
-    let Some(constraint) = &scenario.constraint else { return Ok(()) };
     for length in scenario.nodes..steps.len() {
         let state = replay_all(scenario, &steps[..length]).expect("they have been replayed");
-        prop_assert!(constraint.includes(&scenario.protocol, &state.world), "step {}", length);
+        prop_assert!(is_within_constraints(scenario, &state.world), "step {}", length);
     }
     Ok(())
 }

@@ -3,7 +3,8 @@
 use proptest::prelude::*;
 use splitbrain::engine::{Embeds, InFlightRef, World};
 use splitbrain::explore::{Exploration, Limits};
-use splitbrain::settings::{ClientScript, TimerRule, Timers};
+use splitbrain::internal::client_scripts;
+use splitbrain::settings::{TimerRule, Timers};
 use splitbrain::simulate::Campaign;
 use splitbrain::{Act, Invariant, Links, NodeId, Outbox, Protocol, Scenario, Step, Units};
 use splitbrain::{InvariantKind, data};
@@ -144,9 +145,9 @@ fn wrap(bare: &Scenario<Table>, outside: usize) -> Scenario<Shell> {
         let firing = rule.firing.clone();
         scenario.timers.push(TimerRule { name, of, firing });
     }
-    for script in &bare.scripts {
-        let inputs = script.inputs.iter().map(|&(to, input)| (to, Inner(input))).collect();
-        scenario.scripts.push(ClientScript { inputs });
+    for script in client_scripts(bare) {
+        let inputs = script.iter().map(|&(to, input)| (to, Inner(input)));
+        scenario = scenario.client(inputs);
     }
     if bare.links != Links::Set {
         let awaits = |me: NodeId, flight: &InFlightRef<'_, Shell>| {
@@ -224,8 +225,10 @@ proptest! {
         }
         let campaign = Campaign::new(2, seed);
         let mut shell = wrap(&bare, 0);
-        shell.simulation = shell.simulation.lasts(300.ms(), 100.ms());
-        bare.simulation = bare.simulation.lasts(300.ms(), 100.ms());
+        let config = shell.simulation_config().clone().lasts(300.ms(), 100.ms());
+        shell = shell.simulation(config);
+        let config = bare.simulation_config().clone().lasts(300.ms(), 100.ms());
+        bare = bare.simulation(config);
         let shell = run_campaign(&shell, &campaign);
         let bare = run_campaign(&bare, &campaign);
         prop_assert_eq!(bare.failures, shell.failures);

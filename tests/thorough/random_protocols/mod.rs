@@ -6,6 +6,7 @@
 mod clocks;
 mod embedding;
 mod refactoring;
+mod rules;
 mod simulation;
 
 use std::collections::BTreeMap;
@@ -18,12 +19,14 @@ use splitbrain::explore::oracle;
 use splitbrain::explore::{
     Exploration, Fingerprint, Limits, ObsoleteMessages, SearchStats, explore, reference,
 };
+use splitbrain::internal::is_within_constraints;
 use splitbrain::report::Note;
 use splitbrain::settings::TimerBound;
 use splitbrain::shrink::{Effort, shrink};
-use splitbrain::simulate::Campaign;
+use splitbrain::simulate::{Campaign, FaultKinds};
 use splitbrain::{Links, NodeId, Scenario, Step};
 use test_support::effort;
+use test_support::engine::edited;
 use test_support::engine::{run_campaign, run_search};
 use test_support::protocols::table::{Table, claims, make_symmetric, scenarios, with_sink};
 
@@ -96,8 +99,7 @@ fn states_odds(explored: &Exploration<Table>) -> bool {
 /// but Stateright does not.
 fn within_constraint(scenario: &Scenario<Table>, trace: &[Step<Table>]) -> bool {
     let state = replay_all(scenario, trace).expect("a trace that was found");
-    let constraint = scenario.constraint.as_ref().expect("random scenarios have one");
-    state.panicked.is_some() || constraint.includes(&scenario.protocol, &state.world)
+    state.panicked.is_some() || is_within_constraints(scenario, &state.world)
 }
 
 fn config() -> ProptestConfig {
@@ -141,9 +143,9 @@ proptest! {
         at_least_bits in prop_oneof![3 => Just(0), 1 => Just(128), 1 => Just(256), 1 => Just(512)],
         print in prop_oneof![2 => Just(None), 1 => Just(Some(Fingerprint::BITS_64))],
     ) {
-        let mut scenario = Scenario { depth, ..scenario };
+        let mut scenario = edited(scenario, |it| it.depth = depth);
         if bounded > 0 {
-            scenario.constraint = None;
+            scenario = scenario.without_constraint();
         }
         if bounded == 2 {
             scenario = scenario
@@ -215,8 +217,10 @@ proptest! {
         depth in 3..12_u32,
         at_least_bits in prop_oneof![3 => Just(0), 1 => Just(128), 1 => Just(256)],
     ) {
-        let constraint = scenario.constraint.clone().filter(|_| bounded);
-        let mut scenario = Scenario { depth: Some(depth), constraint: constraint, ..scenario };
+        let mut scenario = scenario.depth(depth);
+        if !bounded {
+            scenario = scenario.without_constraint();
+        }
         if offered {
             scenario = scenario.input_guard(|nodes, _, input| {
                 nodes.iter().any(|node| !node.up || node.state > *input)
@@ -270,8 +274,8 @@ proptest! {
         }
         scenario.protocol.ignored = ignored;
         // A check that reads messages in flight would keep them all.
-        scenario.constraint = None;
-        scenario.timing_assumptions.clear();
+        scenario = scenario.without_constraint();
+        scenario = scenario.without_timing_assumptions();
         scenario.links = if set { Links::Set } else { Links::Unordered };
         scenario.invariants.retain(|invariant| ![InvariantKind::World, InvariantKind::Quiescent].contains(&invariant.kind()));
         scenario.depth = Some(9);
@@ -335,7 +339,7 @@ proptest! {
         seed: u64,
     ) {
         let mut scenario = scenario;
-        scenario.simulation.kinds.wipes = true;
+        scenario.simulation_config_mut().kinds.get_or_insert(FaultKinds::ALL).wipes = true;
         let simulated = run_campaign(&scenario, &Campaign::new(20, seed));
         if let Some(failure) = simulated.failure {
             prop_assert!(failure.replays, "{:?}", failure.violation);

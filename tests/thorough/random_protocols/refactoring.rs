@@ -24,11 +24,12 @@ fn effects(table: &mut Table) -> impl Iterator<Item = &mut Effect> {
 fn prepared(mut scenario: Scenario<Table>) -> Scenario<Table> {
     scenario.invariants.retain(|invariant| invariant.name == INVARIANT);
     scenario.goals.clear();
-    scenario.timing_assumptions.clear();
+    scenario = scenario.without_timing_assumptions();
     scenario.protocol.starts = vec![0];
     effects(&mut scenario.protocol).for_each(|effect| effect.panics = false);
-    scenario.simulation = scenario.simulation.lasts(300.ms(), 1.ms());
-    scenario.simulation.steps = 200;
+    let config = scenario.simulation_config().clone().lasts(300.ms(), 1.ms());
+    scenario = scenario.simulation(config);
+    scenario.simulation_config_mut().steps = 200;
     scenario
 }
 

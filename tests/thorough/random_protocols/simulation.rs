@@ -8,6 +8,7 @@ use proptest::strategy::{Strategy, ValueTree};
 use proptest::test_runner::TestRunner;
 use splitbrain::engine::{NoObserver, replay_all, walk};
 use splitbrain::explore::Limits;
+use splitbrain::internal::is_within_constraints;
 use splitbrain::settings::Clocks;
 use splitbrain::shrink::{Effort, Origin, shrink};
 use splitbrain::simulate::{Campaign, Sampler, SimulationConfig, plan_of, record, simulate_with};
@@ -168,9 +169,8 @@ fn starts(scenario: &Scenario<Table>) -> usize {
 fn explorable(scenario: &Scenario<Table>, steps: &[Step<Table>]) -> usize {
     let is_explorable = |index: &usize| {
         let state = replay_all(scenario, &steps[..*index]).expect("the earlier steps are enabled");
-        let mut constraint = scenario.constraint.iter();
         let enabled = state.acts(scenario, &mut BTreeSet::new());
-        constraint.all(|constraint| constraint.includes(&scenario.protocol, &state.world))
+        is_within_constraints(scenario, &state.world)
             && enabled
                 .iter()
                 .any(|step| (step.node, &step.act) == (steps[*index].node, &steps[*index].act))

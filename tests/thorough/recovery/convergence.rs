@@ -111,7 +111,7 @@ fn a_caller_that_does_not_retry_is_left_waiting() {
 
 #[test]
 fn on_lossless_links_convergence_is_checked_when_nothing_is_in_flight() {
-    let fifo = |retries| Scenario { links: Links::Fifo, ..scenario(retries) };
+    let fifo = |retries| scenario(retries).links(Links::Fifo);
     let found = explore_and_compare(&fifo(false));
     assert!(matches!(found.verdict, Verdict::Holds { .. }), "{}", found.verdict);
     let drops = Faults { drops: 1, ..Faults::NONE };
@@ -167,7 +167,7 @@ fn simulation_checks_at_quiescence_if_loss_is_not_unlimited() {
         .fault_kinds(FaultKinds { loss: true, ..FaultKinds::NONE })
         .clients(1, |_, _, serial| (serial == 0).then_some((To::Node(NodeId(0)), ())))
         .lasts(5.s(), 5.s());
-    let scenario = Scenario { links: Links::Fifo, ..scenario(false).simulation(config) };
+    let scenario = scenario(false).simulation(config).links(Links::Fifo);
     let found = simulate_runs(&scenario, 2_000);
     assert!(
         matches!(&found.verdict, Verdict::Violated { invariant, .. } if invariant == "answered"),

@@ -5,11 +5,12 @@ use std::sync::Arc;
 use splitbrain::catalog::{AnyModel, Request, Scenarios};
 use splitbrain::engine::NoObserver;
 use splitbrain::explore::{Limits, Peers, explore};
+use splitbrain::settings::TimerBound;
 use splitbrain::simulate::{Campaign, simulate};
 use splitbrain::{
-    Enabled, Fairness, Goal, Invariant, InvariantResult, Mapping, NodeId, Nodes, Nothing, Observed,
-    Outbox, Protocol, RecoveryConfig, Scenario, Temporal, Transitions, Units, Verdict, data,
-    violated,
+    Enabled, Fairness, Goal, Invariant, InvariantResult, Mapping, Node, NodeId, Nodes, Nothing,
+    Observed, Outbox, Protocol, RecoveryConfig, Scenario, Temporal, Transitions, Units, Verdict,
+    data, violated,
 };
 use test_support::engine::{Saver, run_search, simulate_runs};
 
@@ -199,6 +200,58 @@ fn a_checkpoint_is_neither_written_nor_read_with_a_captured_value() {
     capturing(4).iter().for_each(|scenario| assert_refuses_p(search(scenario, &limits)));
 }
 
+/// Returns scenarios with a rule that captures `n`.
+fn capturing_rules(n: u8) -> [Scenario<Counter>; 8] {
+    [
+        counter().constraint("p", move |_, world| world.nodes[0].state < n),
+        counter().node_constraint("p", move |_, _, node| node.state < n),
+        counter().timer("p", move |_| n > 0, TimerBound::Times(1)),
+        counter().timers_wait_for("p", |_| true, move |me, _| me.0 == n),
+        counter().timers_wait_for("p", move |_| n > 0, |_, _| true),
+        counter().input_guard(move |nodes, _, _| nodes[0].state < n),
+        counter().input_guard_about(move |_| NodeId(n), |_, node| node.up),
+        counter().global_input_guard(move |world, _, _| world.nodes[0].state < n),
+    ]
+}
+
+#[test]
+fn no_saved_result_is_used_for_a_rule_that_captures() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let limits = Limits { checkpoint: Some(folder.path().into()), ..Limits::default() };
+    for scenario in &capturing_rules(3) {
+        for result in [search(scenario, &limits), resume(scenario, scenario, 4)] {
+            assert!(result.is_err_and(|error| error.contains("Scenario::parameter")));
+        }
+    }
+    let waypoint = |n| counter().waypoint("p", move |_, nodes| nodes[0].state == n);
+    assert_refuses_p(search(&waypoint(2), &limits));
+    assert!(resume(&waypoint(2), &waypoint(1), 4).is_ok(), "a simulation has no waypoints");
+}
+
+#[test]
+fn a_checkpoint_distinguishes_rules_that_hold_no_data() {
+    fn below<const N: u8>(_: &Counter, _: NodeId, node: &Node<Counter>) -> bool {
+        node.state < N
+    }
+    let scenarios = [below::<2>, below::<3>].map(|pointer| counter().node_constraint("p", pointer));
+    let others = [
+        counter().node_constraint("p", below::<4>),
+        counter().timer("p", |_| true, TimerBound::Times(1)),
+        counter().timer("p", |_| false, TimerBound::Times(1)),
+        counter().input_guard(|_, _, _| true),
+        counter().input_guard(|_, _, _| false),
+    ];
+    let scenarios = [&scenarios[..], &others].concat();
+    for (writer, scenario) in scenarios.iter().enumerate() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let limits = Limits { checkpoint: Some(folder.path().into()), ..Limits::default() };
+        search(scenario, &limits).expect("a function pointer captures nothing");
+        for (reader, scenario) in scenarios.iter().enumerate() {
+            assert_eq!(search(scenario, &limits).is_ok(), reader == writer);
+        }
+    }
+}
+
 #[test]
 fn a_checkpoint_distinguishes_functions_that_hold_no_data() {
     for (writer, scenario) in stateless().iter().enumerate() {
@@ -238,7 +291,7 @@ fn a_distributed_search_refuses_a_captured_value() {
 fn a_campaign_resumes_only_if_neither_side_captures() {
     let mut scenarios = capturing(3);
     let mut with_progress = counter();
-    with_progress.simulation.progress =
+    with_progress.simulation_config_mut().progress =
         scenarios.iter().find_map(|scenario| scenario.goals.first().cloned());
     scenarios.push(with_progress);
     for runs in [2, 4] {

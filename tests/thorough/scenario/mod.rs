@@ -5,3 +5,5 @@ mod counting;
 mod evidence;
 mod incremental;
 mod input_guards;
+mod rules;
+mod settings;

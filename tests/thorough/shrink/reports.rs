@@ -100,7 +100,7 @@ fn stall(config: SimulationConfig<Service>) -> String {
     let scenario = service(20).faults(Faults { drops: 1, ..Faults::NONE });
     let scenario = scenario.simulation(config.progress(done).repeats(false));
     let mut plan = Plan::fault_free(5.s()).fault(0.s(), 4.s(), Fault::Isolate(NodeId(2)));
-    plan.workload.gives_up = u8::from(scenario.simulation.answered.is_none());
+    plan.workload.gives_up = u8::from(scenario.simulation_config().answered.is_none());
     diagram(&scenario.simulate_using(&SimulationOptions::new(1, 1).plan(plan).shrink_tries(0)))
 }
 

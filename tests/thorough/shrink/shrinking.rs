@@ -10,6 +10,7 @@ use splitbrain::simulate::{
 use splitbrain::{
     Act, ClientId, Faults, Invariant, NodeId, Observed, Scenario, Step, To, Units, violated,
 };
+use test_support::engine::edited;
 use test_support::engine::{require, simulate_runs};
 use test_support::golden::pin;
 use test_support::protocols::beacon::{Beacon, Beat, beacons, fault_free};
@@ -102,7 +103,7 @@ fn only_a_completed_search_proves_minimality() {
 fn nodes_that_take_no_part_are_left_out() {
     let (scenario, steps) = noisy();
     for (min_nodes, nodes) in [(2, 2), (4, 4), (5, 5)] {
-        let larger = Scenario { nodes: 5, min_nodes, ..scenario.clone() };
+        let larger = edited(scenario.clone(), |it| it.nodes = 5).shrinks_to(min_nodes);
         let shrunk = shrunk(&larger, &steps, EFFORT);
         assert_eq!(shrunk.scenario.nodes, nodes, "it goes no lower than {min_nodes}");
     }
@@ -110,7 +111,7 @@ fn nodes_that_take_no_part_are_left_out() {
 
 #[test]
 fn remaining_nodes_are_renumbered() {
-    let four = Scenario { nodes: 4, ..once() };
+    let four = edited(once(), |it| it.nodes = 4);
     let beat = |node| Step::new(node, Act::Timeout(Beat));
     let [c, d] = [NodeId(2), NodeId(3)];
     let number = |act: fn(NodeId, u32) -> Act<Beacon>| Step::new(d, act(NodeId(2), 1));
@@ -303,7 +304,7 @@ fn a_shrunk_trace_sends_requests_only_where_clients_do() {
         require(node.state <= 2, "three")
     });
     let mut scenario = Scenario::new("relay", Relay, 3).simulation(requests).invariant(few);
-    scenario.min_nodes = 1;
+    scenario = scenario.shrinks_to(1);
     let checked = scenario.simulate(20, 1);
     let steps = &checked.assert_violates("few").steps;
     let inputs = steps.iter().filter(|step| matches!(step.act, Act::Input { .. }));

@@ -8,6 +8,7 @@ use splitbrain::{
     Faults, Invariant, InvariantResult, Links, NodeId, Nothing, Observed, Outbox, Protocol,
     Scenario, To, Units, data, violated,
 };
+use test_support::engine::edited;
 use test_support::engine::{Saver, run_campaign, simulate_runs};
 use test_support::golden::{pin, pin_panic};
 use test_support::protocols::beacon::{Beacon, beacons};
@@ -121,7 +122,7 @@ fn till() -> Scenario<Till> {
 
 #[test]
 fn clients_repeat_their_scripts_unless_each_input_may_occur_only_once() {
-    let free = Scenario { invariants: Vec::new(), ..till() };
+    let free = edited(till(), |it| it.invariants = Vec::new());
     assert!(simulate_runs(&free, 10).tally.requests > 300, "{:?}", simulate_runs(&free, 10).tally);
     let once = till().simulation(SimulationConfig::default().repeats(false));
     let named =

@@ -95,7 +95,7 @@ fn failing_beacons() -> Scenario<Beacon> {
             require(node.state.beats < 50, format_args!("{me} beats on"))
         });
     let mut scenario = beacons(3).invariant(late).invariant(early);
-    scenario.simulation = SimulationConfig::default()
+    *scenario.simulation_config_mut() = SimulationConfig::default()
         .lasts(5.s(), 0.s())
         .fault_kinds(FaultKinds { crashes: true, partitions: true, ..FaultKinds::NONE })
         .repeats(false);
@@ -129,7 +129,7 @@ fn failures_of_one_kind_are_kept_once_and_counted() {
 fn the_campaign_file_of_a_changed_model_is_refused() {
     let beating = |nodes| {
         let mut scenario = beacons(nodes);
-        scenario.simulation = without_faults(5.s(), 0.s());
+        *scenario.simulation_config_mut() = without_faults(5.s(), 0.s());
         scenario
     };
     let mut observer = Stopper::default();
@@ -239,8 +239,8 @@ fn runs_for_shrinking_do_not_update_the_campaign_state() {
         let beats: u32 = nodes.iter().map(|node: &Shared<Node<Beacon>>| node.state.beats).sum();
         require(beats < 40, format_args!("{beats} beats"))
     }));
-    scenario.simulation = without_faults(5.s(), 0.s());
-    scenario.min_nodes = 1;
+    *scenario.simulation_config_mut() = without_faults(5.s(), 0.s());
+    scenario = scenario.shrinks_to(1);
     let mut counter = SaveCounter::default();
     let found = simulate(&scenario, &Campaign::new(40, 1), &mut counter).expect("a valid scenario");
     let trace = found.failure.expect("they beat").trace;
@@ -256,7 +256,7 @@ fn runs_for_shrinking_do_not_update_the_campaign_state() {
 #[test]
 fn a_run_with_too_many_steps_is_cut_short_and_proves_nothing() {
     let mut scenario = beacons(2);
-    scenario.simulation.steps = 50;
+    scenario.simulation_config_mut().steps = 50;
     for runs in [1, 3] {
         let Verdict::Inconclusive { why: error, .. } =
             run_campaign(&scenario, &Campaign::new(runs, 1)).verdict

@@ -202,7 +202,8 @@ fn a_failure_is_reported_even_if_there_is_no_time_to_record_it() {
 fn a_counterexample_is_saved_even_if_there_is_no_time_to_render_it() {
     let never = Goal::nodes("never", "It never happens.", |_, _| false);
     let stalling = counters(1.s());
-    let stalling = Scenario { simulation: stalling.simulation.clone().progress(never), ..stalling };
+    let config = stalling.simulation_config().clone().progress(never);
+    let stalling = stalling.simulation(config);
     for scenario in [failing(), stalling] {
         let campaign = Campaign::new(1, 1);
         let found = run_campaign(&scenario, &campaign);

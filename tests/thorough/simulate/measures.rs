@@ -124,7 +124,8 @@ fn an_abandoned_request_is_not_counted_as_answered() {
     );
     assert_eq!(measures.latency.count(), 0);
     let simulated = campaign(&gives_up, Campaign::new(3, 1));
-    let report = Measured::of(&shop().simulation, &simulated.measures).expect("it is measured");
+    let report =
+        Measured::of(shop().simulation_config(), &simulated.measures).expect("it is measured");
     let requests = report.requests.expect("clients wait");
     assert_eq!((requests.given_up, requests.answered), (18, 0));
     assert_eq!((requests.latency, requests.tenths_of_messages_each), (None, None));
@@ -167,11 +168,11 @@ fn runs_add_up_to_the_same_measures_for_any_number_of_threads() {
 #[test]
 fn clients_that_do_not_wait_are_not_measured() {
     let mut scenario = shop();
-    scenario.simulation.answered = None;
-    scenario.simulation.counts.clear();
+    scenario.simulation_config_mut().answered = None;
+    scenario.simulation_config_mut().counts.clear();
     let simulated = simulate_runs(&scenario, 3);
     assert!(simulated.tally.requests > 0);
     assert_eq!((simulated.measures.asked, simulated.measures.latency.count()), (0, 0));
-    assert_eq!(Measured::of(&scenario.simulation, &simulated.measures), None);
+    assert_eq!(Measured::of(scenario.simulation_config(), &simulated.measures), None);
     assert_eq!(Span::ZERO, simulated.measures.latency.most());
 }

@@ -1,6 +1,7 @@
 //! Sources of plans (fault kinds, presets and explicit plans), and the plans that are refused.
 
 use proptest::strategy::ValueTree;
+use test_support::engine::edited;
 use test_support::engine::run_campaign;
 use test_support::golden::{pin, pin_case};
 use test_support::protocols::beacon::{Beacon, beacons, fault_free};
@@ -19,9 +20,11 @@ const A: NodeId = NodeId(0);
 fn allowing(kinds: FaultKinds) -> Scenario<Beacon> {
     let mut scenario = with_clocks(40);
     scenario.nodes = 5;
-    scenario.min_nodes = 5;
+    scenario = scenario.shrinks_to(5);
     scenario.clocks.of = (0..5).map(NodeId).collect();
-    scenario.simulation = scenario.simulation.lasts(5.s(), 0.s()).fault_kinds(kinds).repeats(false);
+    let config =
+        scenario.simulation_config().clone().lasts(5.s(), 0.s()).fault_kinds(kinds).repeats(false);
+    scenario = scenario.simulation(config);
     scenario.protocol.beats = 500;
     scenario
 }
@@ -170,7 +173,8 @@ fn runs_use_an_explicit_plan_and_sample_the_rest_from_their_number() {
     // The failing run can be repeated from its plan, seed and number.
     let mut silent = scenario.clone();
     silent.protocol.beats = 10;
-    silent.simulation = silent.simulation.lasts(1.s(), 1.s()).progress(receives_goal());
+    let config = silent.simulation_config().clone().lasts(1.s(), 1.s()).progress(receives_goal());
+    silent = silent.simulation(config);
     let failure = simulate_plans(&silent, &plans, 3).failure.expect("nothing is said in the end");
     assert_eq!((&failure.plan, failure.run), (&plan, 0));
 }
@@ -221,7 +225,9 @@ fn a_plan_that_does_not_fit_the_scenario_is_refused_with_its_line() {
     };
     let lossy = || "stormy = \"9s\"\nnetwork = \"lossy\"".to_string();
     let mut fault_free = beacons(3);
-    fault_free.simulation = fault_free.simulation.fault_kinds(FaultKinds::NONE).repeats(false);
+    let config =
+        fault_free.simulation_config().clone().fault_kinds(FaultKinds::NONE).repeats(false);
+    fault_free = fault_free.simulation(config);
     fault_free.clocks.of = vec![A];
     for (scenario, text, line) in [
         (&scenario, fault("{ isolate = \"n3\" }"), Some(2)),
@@ -262,7 +268,8 @@ fn a_plan_that_does_not_fit_the_scenario_is_refused_with_its_line() {
 #[test]
 fn a_plan_has_no_more_clients_than_the_scenario() {
     let mut scenario = beacons(3);
-    scenario.simulation = scenario.simulation.clients(2, |_, _, _| None);
+    let config = scenario.simulation_config().clone().clients(2, |_, _, _| None);
+    scenario = scenario.simulation(config);
     let read = |text: &str| Plan::from_toml_for(text, &scenario);
     assert_eq!(read("stormy = \"1s\"").expect("a plan").workload.clients, 2);
     let many = read("stormy = \"1s\"\nworkload = { clients = 5 }").expect_err("too many");
@@ -290,7 +297,8 @@ fn keeping_a_majority_removes_only_the_faults_that_would_break_it() {
     let free = allowing(kinds);
     for (keeps, min) in [(MinAvailable::Majority, 3), (MinAvailable::AtLeast(4), 4)] {
         let mut kept = free.clone();
-        kept.simulation = kept.simulation.keeps(keeps);
+        let config = kept.simulation_config().clone().keeps(keeps);
+        kept = kept.simulation(config);
         let mut omitted = 0;
         for run in 0..60 {
             let (plan, sampled) = (plan_of(&kept, 1, run), plan_of(&free, 1, run));
@@ -327,7 +335,8 @@ fn keeping_a_majority_removes_only_the_faults_that_would_break_it() {
 #[test]
 fn a_plan_that_leaves_too_few_nodes_is_refused_with_the_moment_and_its_line() {
     let mut scenario = beacons(3);
-    scenario.simulation = scenario.simulation.keeps(MinAvailable::Majority);
+    let config = scenario.simulation_config().clone().keeps(MinAvailable::Majority);
+    scenario = scenario.simulation(config);
     let text = r#"
         stormy = "9s"
         [[faults]]
@@ -375,7 +384,7 @@ fn the_plans_in_the_docs_parse() {
 
 #[test]
 fn plans_for_the_largest_cluster_are_valid() {
-    let scenario = Scenario { nodes: 255, ..allowing(FaultKinds::ALL) };
+    let scenario = edited(allowing(FaultKinds::ALL), |it| it.nodes = 255);
     for run in 0..200 {
         splitbrain::simulate::plan_of(&scenario, 1, run).validate_for(&scenario).expect("a plan");
     }

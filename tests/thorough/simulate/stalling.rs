@@ -18,6 +18,7 @@ use splitbrain::{
     Goal, Invariant, Links, NodeId, Nothing, Observed, Outbox, Protocol, Scenario, Units, Verdict,
     Violation, data,
 };
+use test_support::engine::edited;
 use test_support::engine::{run_campaign, simulate_runs, without_faults};
 use test_support::golden::{line_with, panic_message, pin, pin_lines, pin_panic};
 
@@ -90,8 +91,8 @@ fn callers(nodes: usize, retries: bool) -> Scenario<Caller> {
     });
     let mut scenario =
         Scenario::new("callers", Caller { asks_again: retries, panics: false }, nodes);
-    scenario.min_nodes = 2;
-    scenario.simulation = SimulationConfig::default()
+    scenario = scenario.shrinks_to(2);
+    *scenario.simulation_config_mut() = SimulationConfig::default()
         .lasts(5.s(), 2.s())
         .fault_kinds(FaultKinds::ALL)
         .repeats(false)
@@ -213,7 +214,7 @@ fn a_stalled_run_is_saved_and_replays_by_simulation() {
     assert!(matches!(report.outcome, ReplayOutcome::Breaks { as_recorded: true, .. }));
     // With the fix, it makes progress.
     let fixed = file.restore(callers(3, true));
-    let fixed = Scenario { protocol: Caller { asks_again: true, panics: false }, ..fixed };
+    let fixed = edited(fixed, |it| it.protocol = Caller { asks_again: true, panics: false });
     assert_eq!(file.replay(&fixed), Replay::RanToEnd);
     let folder = tempfile::tempdir().expect("a folder");
     std::fs::write(folder.path().join("stalls.json"), &text).expect("a file");
@@ -281,7 +282,8 @@ fn bad_files_are_refused() {
 fn the_rendered_trace_shows_the_last_steps_and_the_final_state() {
     // n0 is silent, and n1 stays down.
     let mut scenario = callers(3, false);
-    scenario.simulation = scenario.simulation.lasts(5.s(), 60.s());
+    let config = scenario.simulation_config().clone().lasts(5.s(), 60.s());
+    scenario = scenario.simulation(config);
     let plan = Plan::fault_free(5.s()).fault(3.s(), 1.s(), Fault::Crash(A));
     let run = Rerun { seed: 1, run: 0, plan, steps: 0, later: StallKind::Stuck };
     let rendered = render_run(&scenario, &run, "answered");
@@ -402,7 +404,7 @@ fn a_run_that_ends_differently_is_neither_fixed_nor_reproduced() {
     pin_panic(|| assert_fixed(&folder, &[panics]));
     // The same goes for a run that takes too many steps.
     let mut long = callers(2, true);
-    long.simulation.steps = 10;
+    long.simulation_config_mut().steps = 10;
     let Replay::WentAnotherWay(detour) = file.replay(&long) else { panic!("it is cut short") };
     pin(&detour.why);
     // With the fix, the rendered trace continues until an answer arrives.
@@ -465,7 +467,7 @@ fn nodes_that_are_correctly_idle_have_reached_the_goal() {
         } else {
             Goal::nodes(never, "Nothing is well.", |_, _| false)
         };
-        scenario.simulation = without_faults(1.s(), 1.s()).progress(goal);
+        *scenario.simulation_config_mut() = without_faults(1.s(), 1.s()).progress(goal);
         scenario.may_crash = Some(Vec::new());
         let result = simulate_runs(&scenario, 3);
         let violated =
@@ -490,7 +492,8 @@ fn on_set_links_a_rendered_message_comes_from_the_step_that_sent_it() {
 fn a_progress_goal_has_its_own_name_and_timeout() {
     let same = callers(2, true).invariant(Invariant::node("answered", "", |_, _, _| Ok(())));
     let mut no_timeout = callers(2, true);
-    no_timeout.simulation = no_timeout.simulation.lasts(1.s(), 0.s());
+    let config = no_timeout.simulation_config().clone().lasts(1.s(), 0.s());
+    no_timeout = no_timeout.simulation(config);
     for scenario in [same, no_timeout] {
         pin(&simulate(&scenario, &Campaign::new(1, 1), &mut NoObserver).unwrap_err());
     }

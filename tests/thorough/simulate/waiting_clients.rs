@@ -141,7 +141,8 @@ fn the_store_is_linearizable_only_if_clients_never_retry() {
         scenario.invariant(sequential).simulate(20, 1).assert_holds();
     }
     for mut scenario in workloads(Store { has_waiting_clients: false, ..CORRECT }) {
-        scenario.simulation = scenario.simulation.answered(ANSWERED).repeats(false);
+        let config = scenario.simulation_config().clone().answered(ANSWERED).repeats(false);
+        scenario = scenario.simulation(config);
         assert!(test_support::engine::simulate_runs(&scenario, 100).failure.is_some());
     }
 }
@@ -160,7 +161,7 @@ fn a_stale_read_is_found_and_its_trace_shows_the_pinned_value() {
 #[test]
 fn a_lost_request_does_not_stall_the_run() {
     for mut scenario in workloads(CORRECT).into_iter().skip(1) {
-        scenario.simulation.progress =
+        scenario.simulation_config_mut().progress =
             Some(Goal::event("answered", "A client is answered.", |_| true));
         scenario.simulate(20, 1).assert_holds();
     }

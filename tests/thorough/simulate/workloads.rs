@@ -282,7 +282,7 @@ fn keys_and_operations_follow_their_distribution() {
 fn clients_that_do_not_wait_repeat_each_request_until_it_is_accepted() {
     let mut scenario = server(Some(200.ms()));
     scenario.protocol.room = 1;
-    scenario.simulation.answered = None;
+    scenario.simulation_config_mut().answered = None;
     for arrivals in [None, Some(Arrivals::Constant { every: 50.ms(), outstanding: 1 })] {
         let found =
             &received(&scenario, &plan_with(Workload { arrivals, ..one_client() }))[&CLIENT];
@@ -298,7 +298,8 @@ fn clients_stop_when_they_run_out_of_requests() {
     let few = |desk: &Desk, requested: &SampledOperation| {
         if requested.number < 3 { request(desk, requested) } else { None }
     };
-    scenario.simulation = scenario.simulation.operations(9, &["read", "write"], 10, few);
+    let config = scenario.simulation_config().clone().operations(9, &["read", "write"], 10, few);
+    scenario = scenario.simulation(config);
     for arrivals in [None, Some(Arrivals::Poisson { every: 20.ms(), outstanding: 2 })] {
         let plan = plan_with(Workload { arrivals, ..one_client() });
         let found = received(&scenario, &plan);
@@ -343,10 +344,12 @@ fn a_simulation_with_operations_samples_every_valid_workload_and_no_other() {
 #[test]
 fn a_simulation_with_only_requests_samples_the_same_workloads_as_before() {
     let mut plain = server(Some(5.ms()));
-    plain.simulation.operations = None;
-    plain.simulation = plain.simulation.clients(9, |_, client, number| {
-        Some((To::Any, Wanted { client, number, operation: "", key: 0 }))
-    });
+    plain.simulation_config_mut().operations = None;
+    plain = plain.clone().simulation(
+        plain.simulation_config().clone().clients(9, |_, client, number| {
+            Some((To::Any, Wanted { client, number, operation: "", key: 0 }))
+        }),
+    );
     for run in 0..20 {
         let plan = plan_of(&plain, 1, run);
         let rich = plan_of(&server(Some(5.ms())), 1, run);
@@ -377,12 +380,13 @@ fn campaigns_with_workloads_are_deterministic_on_any_number_of_threads() {
 fn a_workload_that_does_not_fit_the_scenario_is_refused_with_the_valid_options() {
     let rich = server(None);
     let mut plain = server(None);
-    plain.simulation.operations = None;
+    plain.simulation_config_mut().operations = None;
     let mut scripted = plain.clone();
-    plain.simulation = plain.simulation.clients(2, |_, _, _| None);
-    scripted.simulation.request = None;
+    let config = plain.simulation_config().clone().clients(2, |_, _, _| None);
+    plain = plain.simulation(config);
+    scripted.simulation_config_mut().request = None;
     let mut silent = server(None);
-    silent.simulation.answered = None;
+    silent.simulation_config_mut().answered = None;
     let three = "arrivals = { poisson = { every = \"1s\", outstanding = 4 } }";
     for (scenario, workload) in [
         (&rich, "mix = { scan = 1 }"),
@@ -402,7 +406,7 @@ fn a_workload_that_does_not_fit_the_scenario_is_refused_with_the_valid_options()
         assert_eq!(error.line, Some(3), "{error}");
     }
     let mut crowded = server(None);
-    crowded.simulation.clients = 200;
+    crowded.simulation_config_mut().clients = 200;
     let many = plan_with(Workload {
         clients: 200,
         arrivals: Some(Arrivals::Poisson { every: 20.ms(), outstanding: 1 }),

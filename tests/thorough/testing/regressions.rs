@@ -12,6 +12,7 @@ use splitbrain::{
     data,
 };
 use tempfile::TempDir;
+use test_support::engine::edited;
 use test_support::engine::require;
 use test_support::golden::pin_panic;
 
@@ -112,7 +113,7 @@ fn a_search_that_could_not_contain_the_trace_is_no_proof() {
     {
         small.explore().assert_holds();
         pin_panic(|| assert_fixed(&folder, std::slice::from_ref(&small)));
-        assert_fixed(&folder, &[Scenario { protocol: FIXED, ..small }]);
+        assert_fixed(&folder, &[edited(small, |it| it.protocol = FIXED)]);
     }
 }
 
@@ -164,7 +165,7 @@ fn a_sample_passes_only_if_it_is_accepted() {
         assert_fixed_with(&folder, &endless(buggy(9)), effort.accept_sample());
     });
     let mut truncated = endless(FIXED);
-    truncated[0].simulation.steps = 3;
+    truncated[0].simulation_config_mut().steps = 3;
     pin_panic(|| assert_fixed_with(&folder, &truncated, effort.accept_sample()));
 }
 
@@ -189,7 +190,7 @@ fn a_violation_for_another_reason_does_not_reproduce_a_file() {
 #[test]
 fn assert_holds_fails_on_inconclusive_and_vacuous_results() {
     let mut truncated = tanks(FIXED, 1, 1);
-    truncated.simulation.steps = 1;
+    truncated.simulation_config_mut().steps = 1;
     pin_panic(|| truncated.simulate(5, 1).assert_holds());
     pin_panic(|| tanks(FIXED, 1, 1).simulate(0, 1).assert_holds());
 }
@@ -213,8 +214,11 @@ fn a_search_with_nothing_to_check_is_vacuous_in_reports_too() {
 fn a_search_does_not_check_a_progress_goal() {
     let mut bare = tanks(FIXED, 1, 1);
     bare.invariants.clear();
-    bare.simulation =
-        bare.simulation.progress(Goal::nodes("never", "It never happens.", |_, _| false));
+    *bare.simulation_config_mut() = bare.simulation_config().clone().progress(Goal::nodes(
+        "never",
+        "It never happens.",
+        |_, _| false,
+    ));
     let verdict = bare.explore().verdict;
     assert!(matches!(verdict, Verdict::Vacuous { .. }), "{verdict}");
 }

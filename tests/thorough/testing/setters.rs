@@ -78,7 +78,7 @@ fn an_input_guard_and_clients_can_be_removed() {
 #[test]
 fn the_settings_of_simulation_can_be_read() {
     let scenario = recorder().simulation(SimulationConfig::default().lasts(3.s(), 7.s()));
-    assert_eq!(scenario.simulation_config().healed, 7.s());
+    assert_eq!(scenario.simulation_config().recovery_phase, Some(7.s()));
 }
 
 #[test]

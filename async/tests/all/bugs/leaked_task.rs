@@ -99,7 +99,8 @@ fn scenario(fixed: bool) -> Scenario<Async<Settings>> {
         .goal(Goal::event("applied", "A version is applied.", |event| {
             matches!(event, Event::Applied(_))
         }));
-    scenario.simulation = scenario.simulation.repeats(false);
+    let config = scenario.simulation_config().clone().repeats(false);
+    scenario = scenario.simulation(config);
     scenario
 }
 

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 use splitbrain::catalog::{AnyModel, Request};
-use splitbrain::check::Warnings;
+use splitbrain::internal::check::Warnings;
 use splitbrain::testing::Warning;
 
 use crate::arguments::SaveFlags;

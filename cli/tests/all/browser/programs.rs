@@ -1,7 +1,7 @@
 //! The timeline of real programs.
 
 use serde_json::json;
-use splitbrain::engine::{Activity, RuntimeHooks};
+use splitbrain::internal::{Activity, RuntimeHooks};
 use splitbrain::play::Play;
 use splitbrain::{Act, NodeId, Nothing, Outbox, Protocol, Scenario, Step, data};
 

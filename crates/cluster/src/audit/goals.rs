@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use splitbrain::Goal;
-use splitbrain::engine::Required::{self, Always, For, WithCrashes, WithFaults};
-use splitbrain::engine::escape_controls;
+use splitbrain::internal::Required::{self, Always, For, WithCrashes, WithFaults};
+use splitbrain::internal::escape_controls;
 
 use super::activity::Host;
 use super::{Audit, Phase};

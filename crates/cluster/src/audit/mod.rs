@@ -13,7 +13,7 @@ mod obligations;
 mod progress;
 mod step;
 
-use splitbrain::engine::RunAudit;
+use splitbrain::internal::RunAudit;
 use splitbrain::{NodeId, Span};
 use splitbrain_process::executable::{CrashSignature, Failure};
 use splitbrain_process::supervision::{Control, Health};

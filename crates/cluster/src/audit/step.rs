@@ -1,6 +1,6 @@
 //! The plain data that the rules read, and the only part of the audit that sees the simulator.
 
-use splitbrain::engine::{AuditedStep, RunAudit, RunStatus, signed_reason};
+use splitbrain::internal::{AuditedStep, RunAudit, RunStatus, signed_reason};
 use splitbrain::invariants::interrupt::abandon;
 use splitbrain::{NodeId, Span};
 use splitbrain_process::executable::{Failure, date_advice};

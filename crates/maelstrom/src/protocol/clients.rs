@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use splitbrain::engine::Activity;
+use splitbrain::internal::Activity;
 use splitbrain::{NodeId, Span, data};
 
 use super::{Cluster, Event, Out, Packet, Timer, read_time};

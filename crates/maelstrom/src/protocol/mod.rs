@@ -6,7 +6,8 @@ mod server;
 
 use std::sync::Arc;
 
-use splitbrain::engine::{Activity, Embeds, RuntimeHooks};
+use splitbrain::engine::Embeds;
+use splitbrain::internal::{Activity, RuntimeHooks};
 use splitbrain::{NodeId, Nothing, Outbox, Protocol, Span, data};
 use splitbrain_process::{Executable, Machine, Output, Process};
 

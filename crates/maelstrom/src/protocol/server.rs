@@ -1,6 +1,6 @@
 //! A node: its process, the lines on its standard streams, and its initialization.
 
-use splitbrain::engine::{Activity, RuntimeHooks};
+use splitbrain::internal::{Activity, RuntimeHooks};
 use splitbrain::{NodeId, Outbox, Protocol, Span, data};
 use splitbrain_process::executable::{self, Streams};
 use splitbrain_process::{Executable, Host, Machine, Output, Program};

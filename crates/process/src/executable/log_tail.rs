@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use splitbrain::engine::escape_controls;
+use splitbrain::internal::escape_controls;
 use splitbrain::{Span, data};
 
 /// How long before a failure a line may explain it.

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use splitbrain::NodeId;
-use splitbrain::engine::{Activity, Transfer};
+use splitbrain::internal::{Activity, Transfer};
 
 use super::{Context, Machine};
 use crate::files::{Change, Image};

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use splitbrain::engine::Activity;
+use splitbrain::internal::Activity;
 use splitbrain::invariants::interrupt::abandon;
 
 use super::shutdown::Signal;

@@ -2,7 +2,8 @@
 
 use std::sync::Arc;
 
-use splitbrain::engine::{Activity, Choices};
+use splitbrain::engine::Choices;
+use splitbrain::internal::Activity;
 use splitbrain::{Span, data};
 
 use super::{Action, Context, Crash, Machine, disk_delay};

@@ -15,7 +15,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
-use splitbrain::engine::{Activity, Choices};
+use splitbrain::engine::Choices;
+use splitbrain::internal::Activity;
 use splitbrain::settings::Delay;
 use splitbrain::{NodeId, Span, data};
 

@@ -6,7 +6,7 @@ use std::mem::discriminant;
 
 use rustc_hash::FxBuildHasher;
 use splitbrain::Span;
-use splitbrain::engine::Shape;
+use splitbrain::internal::Shape;
 
 use super::{Context, Machine};
 use crate::packet::{Datagram, Segment};

@@ -1,7 +1,7 @@
 //! Runs the replicas of a CRDT as sealed machines.
 
 use splitbrain::adapters::{self, Document};
-use splitbrain::engine::{DocumentHost, DocumentReplica, hosted_documents};
+use splitbrain::internal::{DocumentHost, DocumentReplica, hosted_documents};
 use splitbrain::{Outbox, Scenario, Span};
 
 use super::{Machine, Sealed};

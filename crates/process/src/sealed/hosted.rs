@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use splitbrain::engine::{AdapterUse, Incarnation};
+use splitbrain::internal::{AdapterUse, Incarnation};
 use splitbrain::{Span, adapters};
 
 use super::Machine;

@@ -99,7 +99,8 @@ use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
 use splitbrain::adapters::{AsReplica, Replayed, Replica};
-use splitbrain::engine::{AdapterUse, Data, Incarnation};
+use splitbrain::engine::Data;
+use splitbrain::internal::{AdapterUse, Incarnation};
 use splitbrain::{Outbox, Protocol, Span};
 
 use crate::random::Random;

@@ -9,8 +9,8 @@ use std::os::fd::AsRawFd;
 use std::os::unix::net::UnixStream;
 
 use libc::*;
+use splitbrain::internal::memory::CountedProcess;
 use splitbrain::invariants::interrupt::poll_now;
-use splitbrain::testing::memory::CountedProcess;
 
 use super::filter::{self, RealFd, real_syscall};
 use super::guest::checkpoint::{self, Outcome};

@@ -130,7 +130,7 @@ impl<T> LentThread<T> {
     /// Calls `work` with the value. A panic continues in the caller.
     pub fn run(&mut self, ambient: &mut Ambient, work: &mut (dyn FnMut(&mut Option<T>) + Send)) {
         let (loan, resident) = (&self.loan, &mut self.resident);
-        splitbrain::engine::delegate(&mut || work(resident.value()), &mut |call| {
+        splitbrain::internal::delegate(&mut || work(resident.value()), &mut |call| {
             // SAFETY: the loan lasts until the drop, and `self` is borrowed mutably.
             unsafe { with_storage(loan, ambient, call) }
         });

@@ -5,7 +5,8 @@ use std::net::{TcpListener, TcpStream, UdpSocket};
 use std::thread::sleep;
 use std::time::Duration;
 
-use splitbrain::engine::{NoObserver, RuntimeProfile};
+use splitbrain::engine::NoObserver;
+use splitbrain::internal::RuntimeProfile;
 use splitbrain::shrink::{Effort, Origin, shrink, shrink_run};
 use splitbrain::simulate::{Fault, FaultKinds, Plan, SimulationConfig, StallKind, record, run};
 use splitbrain::testing::SimulationOptions;
@@ -114,7 +115,7 @@ fn a_long_trace_shrinks_in_few_attempts_with_or_without_its_plan() {
 #[test]
 fn a_stalled_run_keeps_only_its_cause() {
     let mut scenario = scenario(Reports::Progress, FaultKinds::ALL);
-    scenario.simulation.progress = Some(crate::progress());
+    scenario.simulation_config_mut().progress = Some(crate::progress());
     let effort = Effort { tries: 8, ..Effort::default() };
     let shrunk = shrink_run(&scenario, &late_crash(), "progress", effort, &mut NoObserver).unwrap();
     let faults = Vec::from_iter(shrunk.run.plan.faults.iter().map(|timed| &timed.fault));
@@ -142,7 +143,8 @@ fn a_known_violation_hides_neither_itself_nor_a_similar_one() {
 #[should_panic = "inconclusive"]
 fn a_known_violation_that_ends_every_run_is_no_pass() {
     let mut scenario = scenario(Reports::Progress, FaultKinds::NONE);
-    scenario.simulation.progress = Some(splitbrain::Goal::event("never", "Nothing.", |_| false));
+    scenario.simulation_config_mut().progress =
+        Some(splitbrain::Goal::event("never", "Nothing.", |_| false));
     let options = SimulationOptions::new(2, 1).known_violation("never", "");
     scenario.simulate_using(&options).assert_holds_except_known();
 }
@@ -220,7 +222,7 @@ fn a_failover_run_without_the_steps_for_an_outage_is_inconclusive() {
     let mut scenario = crate::scenario(Pings, &["server", "client"]).simulation(config);
     let options = SimulationOptions::new(1, 1);
     scenario.simulate_using(&options).assert_holds();
-    scenario.simulation.steps = 400;
+    scenario.simulation_config_mut().steps = 400;
     let verdict = scenario.simulate_using(&options).verdict.to_string();
     assert!(verdict.contains("1 failover run had too many steps"), "{verdict}");
 }

@@ -64,7 +64,8 @@ mod tests {
             .assert_holds();
         // Paced crashes reach the assertion of the next test, which would end the check.
         let kinds = FaultKinds { crashes: false, power: false, ..scenario.simulated_faults() };
-        scenario.simulation = scenario.simulation.fault_kinds(kinds);
+        let config = scenario.simulation_config().clone().fault_kinds(kinds);
+        scenario = scenario.simulation(config);
         let effort = Recheck::QUICK.accept_sample();
         assert_fixed_with("../counterexamples/omnipaxos-0.2.2", &[scenario], effort);
     }

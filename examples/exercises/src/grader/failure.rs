@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 
 use splitbrain::catalog::AnyModel;
-use splitbrain::counterexample::write_whole;
+use splitbrain::internal::write_whole;
 use splitbrain::report::{CounterexampleReport, SystemReport};
 use splitbrain::settings::DETERMINISTIC;
 

@@ -24,7 +24,7 @@ type Behaviour<P> = Option<(Effects<P>, u64)>;
 /// Returns the traces of some runs of a scenario.
 pub(super) fn sample_traces<P: Protocol>(scenario: &Scenario<P>, seed: u64) -> Vec<Vec<Step<P>>> {
     let mut short = scenario.clone();
-    short.simulation.steps = STEPS;
+    short.simulation_config_mut().steps = STEPS;
     (0..RUNS).map(|run| record(&short, &plan_of(&short, seed, run), (seed, run), None).1).collect()
 }
 

@@ -7,8 +7,8 @@ use std::io;
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
-use splitbrain::counterexample::write_whole;
 use splitbrain::engine::Saved;
+use splitbrain::internal::write_whole;
 use splitbrain::{NodeId, Scenario, Step};
 
 use crate::grader::Job;

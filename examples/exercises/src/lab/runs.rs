@@ -6,8 +6,9 @@ use rayon::ThreadPoolBuilder;
 use rayon::prelude::*;
 use splitbrain::counterexample::Counterexample;
 use splitbrain::engine::{Interrupt, Saved};
+use splitbrain::internal::{LimitReached, LimitWatcher, memory};
 use splitbrain::simulate::{self, Plan};
-use splitbrain::testing::{Checked, LimitReached, LimitWatcher, SimulationOptions, memory};
+use splitbrain::testing::{Checked, SimulationOptions};
 use splitbrain::{Evidence, Omission, Scenario, Verdict};
 
 use crate::grader::result::Sampled;
@@ -160,7 +161,7 @@ fn simulate_plans<P: Saved>(
         unreached.retain(|(index, _)| !outcome.goals[*index]);
     }
     if truncated > 0 {
-        let steps = scenario.simulation.steps;
+        let steps = scenario.simulation_config().steps;
         evidence.omitted.push(Omission::TruncatedRuns { runs: truncated, steps });
     }
     evidence.unreached = unreached.iter().map(|(_, goal)| goal.name.to_string()).collect();

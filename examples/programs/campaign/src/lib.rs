@@ -21,7 +21,9 @@ const MAX_KINDS: usize = 32;
 
 /// Simulates `runs` runs from seed 1, unless `RUNS` or `SEED` is set.
 pub fn simulate<P: Saved>(scenario: &Scenario<P>, runs: u64) -> Checked<P> {
-    let checked = scenario.simulate_using(&SimulationOptions::new(number("RUNS", runs), number("SEED", 1)).time(time_limit()));
+    let checked = scenario.simulate_using(
+        &SimulationOptions::new(number("RUNS", runs), number("SEED", 1)).time(time_limit()),
+    );
     println!("{}: {} runs, {} steps", scenario.name, checked.covered.runs, checked.covered.steps);
     print_counterexample(checked)
 }

@@ -1,7 +1,7 @@
 //! The scenarios shared by both protocols.
 
 use splitbrain::catalog::ScenarioRequest;
-use splitbrain::catalog::tables::parameters;
+use splitbrain::internal::tables::parameters;
 use splitbrain::settings::TimerBound;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{Scenario, Units};

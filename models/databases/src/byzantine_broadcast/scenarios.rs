@@ -2,7 +2,7 @@
 
 use splitbrain::byzantine::{TimerOrForgery, WithByzantine};
 use splitbrain::catalog::ScenarioRequest;
-use splitbrain::catalog::tables::{applicable, model, parameters, scenarios};
+use splitbrain::internal::tables::{applicable, model, parameters, scenarios};
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{Act, Goal, NodeId, Scenario, Step, To, Units};
 

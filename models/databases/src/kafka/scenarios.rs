@@ -1,7 +1,8 @@
 //! The systems in which Kafka is checked: brokers, records, elections and faults.
 
-use splitbrain::catalog::tables::{applicable, model, parameters, scenarios};
-use splitbrain::catalog::{ListParameter, ScenarioRequest};
+use splitbrain::catalog::ScenarioRequest;
+use splitbrain::internal::ListParameter;
+use splitbrain::internal::tables::{applicable, model, parameters, scenarios};
 use splitbrain::play::Highlights;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{ClientId, Goal, NodeId, Scenario, To, Units};

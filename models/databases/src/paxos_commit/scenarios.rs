@@ -2,7 +2,7 @@
 
 use splitbrain::Scenario;
 use splitbrain::catalog::ScenarioRequest;
-use splitbrain::catalog::tables::{model, parameters, scenarios};
+use splitbrain::internal::tables::{model, parameters, scenarios};
 use splitbrain::play::Highlights;
 
 use super::bugs::BUGS;

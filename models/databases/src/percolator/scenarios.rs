@@ -1,7 +1,7 @@
 //! The scenarios: the clients' programs, their timeouts and the crashes.
 
 use splitbrain::catalog::ScenarioRequest;
-use splitbrain::catalog::tables::{applicable, model, parameters, scenarios};
+use splitbrain::internal::tables::{applicable, model, parameters, scenarios};
 use splitbrain::play::Highlights;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{Goal, NodeId, Scenario, To, Units};

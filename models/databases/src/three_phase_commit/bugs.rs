@@ -1,6 +1,6 @@
 //! The deliberate bugs.
 
-splitbrain::catalog::tables::bugs! {
+splitbrain::internal::tables::bugs! {
     /// A deliberate bug of a site.
     pub enum Bug;
 

@@ -1,6 +1,6 @@
 //! The deliberate bugs. Two of them are in the paper itself.
 
-splitbrain::catalog::tables::bugs! {
+splitbrain::internal::tables::bugs! {
     /// A deliberate bug of a replica.
     pub enum Bug;
 

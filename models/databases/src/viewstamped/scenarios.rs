@@ -1,7 +1,8 @@
 //! The scenarios: what clients ask, whose timers fire, and who crashes.
 
-use splitbrain::catalog::tables::{applicable, model, parameters, scenarios};
-use splitbrain::catalog::{ListParameter, ScenarioRequest};
+use splitbrain::catalog::ScenarioRequest;
+use splitbrain::internal::ListParameter;
+use splitbrain::internal::tables::{applicable, model, parameters, scenarios};
 use splitbrain::simulate::{FaultKinds, MinAvailable, SimulationConfig};
 use splitbrain::{ClientId, Goal, Links, NodeId, Scenario, To, Units};
 use splitbrain_models::parts::counted;

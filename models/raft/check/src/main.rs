@@ -8,10 +8,10 @@ use std::io::{self, Write};
 use std::process::ExitCode;
 
 use splitbrain::catalog::{AnyModel, Request};
-use splitbrain::check::{CheckRequest, ModelCheck, ModelReport};
 use splitbrain::engine::NoObserver;
+use splitbrain::internal::check::{CheckRequest, ModelCheck, ModelReport};
+use splitbrain::internal::memory::cores;
 use splitbrain::report::ExploreReport;
-use splitbrain::testing::memory::cores;
 use splitbrain::{Evidence, Omission, Verdict};
 use splitbrain_raft::RaftModel;
 use splitbrain_summary::{Overview, Page, Summary, describe_bounds};

@@ -1,7 +1,8 @@
 //! The scenarios for membership changes.
 
-use splitbrain::catalog::tables::{model, parameters, scenarios};
-use splitbrain::catalog::{ListParameter, ScenarioRequest};
+use splitbrain::catalog::ScenarioRequest;
+use splitbrain::internal::ListParameter;
+use splitbrain::internal::tables::{model, parameters, scenarios};
 use splitbrain::settings::Clocks;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
 use splitbrain::{ClientId, Goal, Node, NodeId, Observed, Scenario, To, Units};

@@ -7,7 +7,7 @@ use std::fmt;
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use splitbrain::explain::abbreviate;
+use splitbrain::internal::abbreviate;
 use splitbrain::invariants::{Linearizable, Specification};
 use splitbrain::{ClientId, InvariantResult, data, violated};
 

@@ -45,7 +45,8 @@ impl Identity {
         limits: &Limits,
         reduce: bool,
     ) -> Result<Identity, String> {
-        if let Some(capture) = Capture::find(&scenario.invariants, &scenario.goals) {
+        let functions = scenario.searched_functions();
+        if let Some(capture) = Capture::find(&functions) {
             return Err(capture.refusal("checkpoints or several machines"));
         }
         let or_none = |value: Option<String>| value.unwrap_or_else(|| "none".to_string());
@@ -66,15 +67,8 @@ impl Identity {
             format!("--symmetric: {:?}", limits.symmetric),
             format!("build of the program: {:016x}", executable_checksum()?),
         ]);
-        let invariants =
-            scenario.invariants.iter().map(|invariant| (invariant.name, invariant.predicate));
-        let predicates =
-            invariants.chain(scenario.goals.iter().map(|goal| (goal.name, goal.predicate)));
-        lines.extend(predicates.map(|(name, id)| format!("predicate of {name}: {id:?}")));
-        lines.extend([
-            format!("settings of the scenario: {:016x}", settings_checksum(scenario)),
-            format!("predicate of the constraint: {:?}", scenario.protocol.constraint_id()),
-        ]);
+        lines.extend(functions.iter().map(|(name, id)| format!("predicate of {name}: {id:?}")));
+        lines.push(format!("settings of the scenario: {:016x}", settings_checksum(scenario)));
         Ok(Identity(lines.join("\n") + "\n"))
     }
 

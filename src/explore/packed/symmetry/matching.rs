@@ -80,8 +80,7 @@ pub(super) fn timers_match(
             && delay == image_delay
             && scenario.timers.iter().all(|rule| rule.of.include(timer) == rule.of.include(image))
             && (0..scenario.timing_assumptions.len()).all(|rule| {
-                scenario.rules().is_held_back(rule, timer)
-                    == scenario.rules().is_held_back(rule, image)
+                scenario.is_held_back(rule, timer) == scenario.is_held_back(rule, image)
             })
     };
     one.timers.len() == other.timers.len() && one.timers.iter().all(matches)

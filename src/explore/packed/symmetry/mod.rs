@@ -192,7 +192,7 @@ fn symmetry_obstacle(
     limits: &Limits,
     rules: Rules,
 ) -> Option<&'static str> {
-    let has_guards = scenario.input_guard.is_some() || !scenario.timing_assumptions.is_empty();
+    let has_guards = !scenario.input_guards.is_empty() || !scenario.timing_assumptions.is_empty();
     let reasons = [
         (scenario.nodes > MAX_UNREDUCED_NODES && !rules.any(), "there are more than 8 nodes"),
         (scenario.nodes > MAX_NODES, "there are more than 10 nodes"),

@@ -216,7 +216,7 @@ impl Values<'_> {
         let awaits = |rule: usize, me: usize, to: usize, envelope: u32| {
             let Envelope { from, message } = self.nodes[to].envelope(envelope);
             let flight = InFlightRef { from: *from, to: NodeId::at(to), message };
-            self.scenario.rules().awaits(rule, NodeId::at(me), &flight)
+            self.scenario.awaits(rule, NodeId::at(me), &flight)
         };
         let nodes = self.nodes.len();
         let rules = 0..self.scenario.timing_assumptions.len();

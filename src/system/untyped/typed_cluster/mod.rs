@@ -121,7 +121,7 @@ impl<'a, P: Protocol> TypedCluster<'a, P> {
         out.choices.now = Some(0);
         // The fields of a run number all affect its remainder by a prime.
         out.choices.common = seed.wrapping_add(run % 65_521);
-        out.constraint = scenario.constraint_predicate();
+        scenario.constrain(&mut out);
         out.knockout = *knockout;
         TypedCluster {
             scenario,
@@ -131,7 +131,7 @@ impl<'a, P: Protocol> TypedCluster<'a, P> {
                 mail: vec![Arc::default(); scenario.nodes],
             },
             tracks_mailboxes: scenario.reads_messages(),
-            has_constraint: scenario.constraint.is_some(),
+            has_constraint: scenario.has_constraint(),
             out,
             messages: Slots::new(),
             timers: scenario.node_ids().map(|_| TimerIds::new()).collect(),
@@ -181,7 +181,7 @@ pub(super) fn typed<P: Protocol>(original: &Scenario<P>, erased: &AnyScenario) -
     typed.invariants.retain(|original| erased.find_invariant(original.name).is_some());
     typed.goals.retain(|original| erased.goals.iter().any(|goal| goal.name == original.name));
     typed.lost_only_when_down = erased.lost_only_when_down;
-    typed.simulation.healed = erased.simulation.healed;
+    typed.simulation.recovery_phase = erased.simulation.recovery_phase;
     typed.simulation.progress.take_if(|_| erased.simulation.progress.is_none());
     typed
 }

@@ -282,7 +282,7 @@ impl<'a, P: Protocol> TypedCluster<'a, P> {
         let (scenario, nodes) = (self.scenario, &self.world.nodes);
         for node in scenario.node_ids() {
             if to.admits(node)
-                && scenario.guard_allows(&self.world, node, input)
+                && scenario.guards_allow(&self.world, node, input)
                 && nodes[node.index()].accepts(&scenario.protocol, node, input)
             {
                 acceptors.push(node);

@@ -9,6 +9,7 @@ use proptest::test_runner::TestRunner;
 use splitbrain::byzantine::WithByzantine;
 use splitbrain::engine::{Replay, replay, walk};
 use splitbrain::explore::{Exploration, ExploreOptions, Limits, ObsoleteMessages, Symmetry};
+use splitbrain::internal::client_scripts;
 use splitbrain::report::{Assumption, Reduction};
 use splitbrain::testing::CheckOptions;
 use splitbrain::{Faults, Goal, Invariant, Links, Node, NodeId, Observed, Scenario, To};
@@ -92,6 +93,7 @@ impl Variation {
     /// Returns a scenario with the bounds of `random` that mostly qualifies for a reduced search.
     fn scenario(&self, random: Scenario<Table>) -> Scenario<Random> {
         let links = if random.links == Links::Fifo { Links::Set } else { random.links };
+        let scripts = client_scripts(&random);
         let mut honest = Scenario::new("random", self.protocol(random.protocol), self.nodes)
             .links(links)
             .faults(if self.nodes > 3 { Faults::NONE } else { random.faults })
@@ -106,10 +108,9 @@ impl Variation {
         if self.free_timers {
             honest.timers.pop();
         }
-        for script in random.scripts {
+        for script in scripts {
             let target = |to| if self.symmetric { To::Any } else { to };
-            honest =
-                honest.client(script.inputs.into_iter().map(|(to, input)| (target(to), input)));
+            honest = honest.client(script.into_iter().map(|(to, input)| (target(to), input)));
         }
         let byzantine =
             (self.byzantine && self.nodes > 2).then(|| (NodeId(2), vec![self.suspect.1]));

@@ -75,8 +75,11 @@ fn request(client: u8, serial: u32) -> Request<Add> {
 
 fn raft(setup: (&str, Settings<'_>), bug: Option<&str>) -> Scenario<Raft<Total>> {
     let mut scenario = scenario(&RaftModel, setup, bug);
-    scenario.simulation =
-        scenario.simulation.lasts(20.s(), 1.s()).clients(3, |_, client, serial| {
+    *scenario.simulation_config_mut() = scenario
+        .simulation_config()
+        .clone()
+        .lasts(20.s(), 1.s())
+        .clients(3, |_, client, serial| {
             (serial < COMMANDS).then(|| (To::Any, Input::Command(request(client.0, serial))))
         });
     let of_client = |client| (0..COMMANDS).map(move |serial| request(client, serial));

@@ -21,6 +21,7 @@ use splitbrain::testing::{
 use splitbrain::{Act, Goal, Links, Omission, Saved, Scenario, WithConnections};
 use tempfile::TempDir;
 use test_support::effort;
+use test_support::engine::with_scripts;
 use test_support::engine::{explore_model, request};
 use test_support::random::Rng;
 
@@ -191,12 +192,12 @@ impl<P: Saved> Case<P> {
         let check = |scenario: &Scenario<P>, budget| {
             let mut scenario = scenario.clone();
             let repeats = scenario
-                .simulation
+                .simulation_config()
                 .progress
                 .as_ref()
-                .and(scenario.simulation.repeats.or(Some(true)));
+                .and(scenario.simulation_config().repeats.or(Some(true)));
             scenario.invariants.retain(|invariant| invariant.name == file.invariant);
-            scenario.simulation.progress.take_if(|goal| goal.name != file.invariant);
+            scenario.simulation_config_mut().progress.take_if(|goal| goal.name != file.invariant);
             let options = CheckOptions::new().budget(budget).seed(1).threads(1);
             scenario.check_using(&repeats.into_iter().fold(options, CheckOptions::repeats))
         };
@@ -227,7 +228,7 @@ impl<P: Saved> Case<P> {
         let mut scenario = self.buggy.clone().depth(1);
         scenario.goals.clear();
         scenario.prefix = None;
-        scenario.simulation.repeats = Some(false);
+        scenario.simulation_config_mut().repeats = Some(false);
 
         // With seed 1, the first 100 rounds of a check are those of `simulate`.
         let alone = scenario.simulate_using(&SimulationOptions::new(100, 1).shrink_tries(0));
@@ -260,7 +261,7 @@ impl<P: Saved> Case<P> {
         // This hides the violations that need a crash or a second input.
         let mut narrow = scenario.clone().may_crash([]);
         narrow.prefix = None;
-        narrow.scripts.iter_mut().for_each(|script| script.inputs.truncate(1));
+        narrow = with_scripts(narrow, |scripts| scripts.iter_mut().for_each(|it| it.truncate(1)));
         let options = CheckOptions::new().budget(0.01).seed(self.seed).threads(1);
         let checked = narrow.check_using(&options);
         let silent = narrow.check_using(&options.no_warnings());

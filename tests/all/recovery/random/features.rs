@@ -271,6 +271,8 @@ pub struct System<N: Network> {
     /// The role that requests name as their subject. The guard admits them in any case.
     pub request_subject: usize,
     pub has_constraint: bool,
+    /// Whether it has another guard and another constraint, which rule nothing out.
+    pub has_idle_rules: bool,
     pub timers_wait: bool,
     pub lost_only_when_down: bool,
     /// Whether a simulation must keep every node available, so that it can inject no crash.
@@ -327,6 +329,7 @@ impl<N: Network> System<N> {
             has_detector: crashes > 0 && random.one_in(2),
             request_subject: 0,
             has_constraint: random.one_in(6),
+            has_idle_rules: number % 7 == 3,
             timers_wait: links != Links::Set && random.one_in(6),
             lost_only_when_down: random.one_in(10),
             keeps_all: random.one_in(10),
@@ -400,7 +403,6 @@ impl<N: Network> System<N> {
                 },
             ));
         }
-        let mut scenario = N::wrap(scenario.invariant(self.invariant()), self.resets, self.is_tcp);
         if self.requests > 0 {
             scenario = scenario.client(vec![input(false, self.request_subject); self.requests]);
         }
@@ -411,9 +413,14 @@ impl<N: Network> System<N> {
             );
         }
         if self.has_constraint {
-            scenario =
-                scenario.node_constraint("no mode 2", |_, _, node| N::state(&node.state).mode != 2);
+            scenario = scenario.node_constraint("no mode 2", |_, _, node| node.state.mode != 2);
         }
+        if self.has_idle_rules {
+            scenario = scenario
+                .global_input_guard(move |world, _, _| world.nodes.len() == nodes)
+                .node_constraint("every node", move |_, me, _| me.index() < nodes);
+        }
+        let mut scenario = N::wrap(scenario.invariant(self.invariant()), self.resets, self.is_tcp);
         if self.timers_wait {
             scenario =
                 scenario.timers_wait_for("messages are fast", |_| true, |me, sent| sent.to == me);

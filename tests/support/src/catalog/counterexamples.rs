@@ -5,8 +5,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use splitbrain::catalog::Catalog;
-use splitbrain::counterexample::read;
-use splitbrain::explain::abbreviate;
+use splitbrain::internal::{abbreviate, read};
 use splitbrain::report::ReplayOutcome;
 use splitbrain::shrink::FixStatus;
 

@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex};
 
 use splitbrain::engine::{DiskUse, NoObserver, Observer, Progress, Replay, replay, replay_all};
 use splitbrain::explore::{Exploration, ExploreOptions, Limits};
+use splitbrain::internal::is_within_constraints;
 use splitbrain::{Act, Invariant, InvariantKind, Links, Protocol, Scenario, Step};
 
 pub fn reduced() -> ExploreOptions {
@@ -35,8 +36,7 @@ pub fn assert_is_counterexample<P: Protocol>(
         let state = replay_all(scenario, &trace[..index]).unwrap();
         let allowed = state.acts(scenario, &mut BTreeSet::new());
         assert!(allowed.contains(&Step::new(step.node, step.act.clone())), "{step} in {trace:?}");
-        let constraint = scenario.constraint.as_ref().filter(|_| index > first);
-        assert!(constraint.is_none_or(|one| one.includes(&scenario.protocol, &state.world)));
+        assert!(index == first || is_within_constraints(scenario, &state.world));
     }
 }
 

@@ -18,6 +18,6 @@ pub fn explored<P: Protocol>(scenario: &Scenario<P>, limits: &Limits) -> Explora
 pub fn without_checks<P: Protocol>(mut scenario: Scenario<P>) -> Scenario<P> {
     scenario.invariants.clear();
     scenario.goals.clear();
-    scenario.simulation.progress = None;
+    scenario.simulation_config_mut().progress = None;
     scenario
 }

@@ -266,7 +266,7 @@ fn scenario(
             );
     }
     // Some protocols answer each message with two.
-    scenario.simulation.steps = 20_000;
+    scenario.simulation_config_mut().steps = 20_000;
     if clocks {
         let of = (0..nodes).map(NodeId::at).collect();
         scenario = scenario.clocks(Clocks { of, until: 2, apart: 1, tick: 1.s() });

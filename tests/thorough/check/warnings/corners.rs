@@ -8,6 +8,7 @@ use splitbrain::testing::{CheckOptions, WarningKind, assert_fixed};
 use splitbrain::*;
 use test_support::child::in_child;
 use test_support::engine::require;
+use test_support::engine::with_scripts;
 use test_support::files::read_text;
 use test_support::golden::pin;
 
@@ -151,7 +152,7 @@ fn an_input_that_is_valid_until_a_decision_is_not_stuck() {
         }
     }
     let mut to_any = scenario(Toy(0), 2, 0);
-    to_any.scripts[0].inputs[0].0 = To::Any;
+    to_any = with_scripts(to_any, |scripts| scripts[0][0].0 = To::Any);
     assert_eq!(kinds(&to_any.check_using(&options())), []);
 }
 

@@ -196,8 +196,11 @@ fn a_fix_that_the_default_check_proves_is_proved_despite_other_properties() {
     let folder = saved(&Worker::RunsEveryCopy.once().explore(), "once");
     let mut fixed = Worker::Correct.once();
     fixed.invariants.extend(Worker::Correct.recovers().invariants);
-    fixed.simulation =
-        fixed.simulation.progress(Goal::nodes("never", "It never happens.", |_, _| false));
+    *fixed.simulation_config_mut() = fixed.simulation_config().clone().progress(Goal::nodes(
+        "never",
+        "It never happens.",
+        |_, _| false,
+    ));
     assert_fixed_with(folder, &[fixed], small());
 }
 

@@ -8,6 +8,7 @@ use splitbrain::simulate::{Fault, Plan, SimulationConfig, TimedFault};
 use splitbrain::testing::{Recheck, SimulationOptions, assert_fixed, assert_fixed_with};
 use splitbrain::{Faults, Goal, Invariant, Links, Saved, Scenario, Span, Units, Verdict};
 use tempfile::TempDir;
+use test_support::engine::edited;
 use test_support::engine::{explore_model, request, require};
 use test_support::golden::{line_with, panic_message, pin};
 
@@ -113,7 +114,7 @@ fn each_file_gets_the_default_check_with_its_own_settings() {
     let once = Jobs { renumbers: true }.draft().check_using(&budget(1.0).repeats(false));
     let folder = saved(&once, "once");
     let never = SimulationConfig::default().progress(Goal::event("ran", "Never.", |_| false));
-    let stalling = Scenario { invariants: Vec::new(), ..scenario(false).simulation(never) };
+    let stalling = edited(scenario(false).simulation(never), |it| it.invariants = Vec::new());
     let stalled = stalling.simulate_using(&SimulationOptions::new(1, 1).shrink_tries(0));
     stalled.assert_violates("ran").save(&folder.path().join("stall.json")).unwrap();
 

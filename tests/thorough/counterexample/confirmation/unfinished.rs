@@ -2,8 +2,9 @@
 
 use splitbrain::catalog::{AnyModel, Scenarios};
 use splitbrain::engine::{NoObserver, Observer, Progress};
+use splitbrain::internal::LimitReached;
 use splitbrain::invariants::interrupt::abandon;
-use splitbrain::testing::{LimitReached, Recheck, assert_fixed_with};
+use splitbrain::testing::{Recheck, assert_fixed_with};
 use splitbrain::{
     Invariant, NodeId, Nothing, Outbox, Protocol, RecoveryConfig, Scenario, To, Units, Verdict,
     data,

@@ -20,6 +20,7 @@ use splitbrain::connections::WithConnections;
 use splitbrain::counterexample::Counterexample;
 use splitbrain::engine::{Replay, SearchState};
 use splitbrain::explore::Limits;
+use splitbrain::internal::client_scripts;
 use splitbrain::simulate::{Fault, Plan, Sampler, SimulationConfig};
 use splitbrain::testing::{SimulationOptions, assert_fixed};
 use splitbrain::*;
@@ -39,7 +40,7 @@ fn outcome(nodes: &Nodes<WithConnections<Scripted>>) -> String {
 /// Returns the outcomes of all runs in which only faults remain to happen, in the order of their text.
 fn outcomes(scenario: &Connected) -> String {
     explore_both(scenario, &Limits::default());
-    let inputs = scenario.scripts[0].inputs.len();
+    let inputs = client_scripts(scenario)[0].len();
     let mut seen = BTreeSet::from([Vec::new()]);
     let mut states = BTreeSet::from([SearchState::first(scenario)]);
     let mut outcomes = BTreeSet::new();

@@ -12,6 +12,7 @@ use splitbrain::simulate::{Fault, Plan, SimulationConfig, TimedFault};
 use splitbrain::testing::{CheckOptions, SimulationOptions, assert_fixed, assert_reproduces};
 use splitbrain::*;
 use test_support::effort;
+use test_support::engine::with_scripts;
 use test_support::engine::{explore_both, require};
 use test_support::golden::{panic_message, pin, pin_lines};
 
@@ -163,7 +164,7 @@ fn a_message_that_can_still_arrive_is_not_refused() {
 #[test]
 fn chosen_bounds_with_a_reset_do_not_say_no_faults() {
     let mut scenario = kafka_txn::scenario(false).with_tcp(1);
-    scenario.scripts[0].inputs.truncate(1);
+    scenario = with_scripts(scenario, |scripts| scripts[0].truncate(1));
     scenario.goals.clear();
     let checked = scenario.check_using(&CheckOptions::new().budget(0.02).threads(1));
     let notes = Vec::from_iter(checked.facts().notes.iter().map(ToString::to_string)).join("\n");

@@ -61,7 +61,8 @@ fn first_failure<P: Protocol>(
             }
             Campaign::Sampled(kinds) => {
                 let mut only = scenario.clone();
-                only.simulation = only.simulation.fault_kinds(*kinds).repeats(false);
+                let config = only.simulation_config().clone().fault_kinds(*kinds).repeats(false);
+                only = only.simulation(config);
                 Plan { latency: Latency::Constant(1.ms()), ..plan_of(&only, 1, number) }
             }
         };

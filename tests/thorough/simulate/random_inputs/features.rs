@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 
 use splitbrain::adapters::{Document, documents};
-use splitbrain::play::{Action, Play};
+use splitbrain::internal::Action;
+use splitbrain::play::Play;
 use splitbrain::proptest::prelude::*;
 use splitbrain::simulate::SimulationConfig;
 use splitbrain::testing::{assert_fixed, assert_reproduces};

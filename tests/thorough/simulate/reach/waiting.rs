@@ -49,7 +49,8 @@ fn waiting_timers_keep_their_times_and_their_order() {
             .client([(To::Any, 0), (To::Any, 1)])
             .timers_wait_for("0 waits", |timer| *timer == 0, |me, message| message.to == me)
             .timers_wait_for("1 waits", |timer| *timer == 1, |_, message| message.to == NodeId(0));
-        scenario.simulation = SimulationConfig { steps: 300, ..SimulationConfig::default() };
+        *scenario.simulation_config_mut() =
+            SimulationConfig { steps: 300, ..SimulationConfig::default() };
         let mut plan = Plan::fault_free(400.ms())
             .fault(20.ms(), 15.ms(), Fault::Pause(NodeId(0)))
             .fault(30.ms(), 12.ms(), Fault::Crash(NodeId(1)));

@@ -143,7 +143,7 @@ fn idle_ticks_count_neither_for_the_step_limit_nor_in_a_saved_stall() {
     let never = Goal::<Lease>::node("written", "A write.", |node| node.state.written_at.is_some());
     let mut scenario =
         base(false, Some(100)).simulation(SimulationConfig::default().progress(never));
-    scenario.simulation.steps = 10;
+    scenario.simulation_config_mut().steps = 10;
     let checked = scenario.simulate_using(&runs(1));
     assert_eq!(checked.assert_violates("written").length(), 1);
     assert_reproduces(saved(&checked, "written"), &[scenario]);

@@ -243,7 +243,7 @@ fn a_written_plan_waits_for_a_counted_timeout_and_its_pass_gives_the_slowest_rec
 #[test]
 fn a_run_that_reaches_the_step_limit_before_it_is_stuck_is_undecided() {
     let mut scenario = scenario(1_000, 3, None, Bug::NeverTakesOver);
-    scenario.simulation.steps = 100;
+    scenario.simulation_config_mut().steps = 100;
     let verdict = scenario.simulate_using(&early_crash()).verdict;
     assert!(matches!(verdict, Verdict::Inconclusive { .. }), "{verdict}");
 }

@@ -266,7 +266,8 @@ fn a_stall_says_if_the_state_still_changes() {
     assert!(has_note(&counting, "Goal::within"));
 
     let mut patient = grace(300);
-    patient.simulation.progress = patient.simulation.progress.map(|goal| goal.within(301.s()));
+    patient.simulation_config_mut().progress =
+        patient.simulation_config().progress.clone().map(|goal| goal.within(301.s()));
     simulate(&patient, 50).assert_holds();
 
     let dead = simulate(&instant(&[false], SimulationConfig::default().progress(answered())), 1);
@@ -302,7 +303,7 @@ fn a_stall_with_too_many_skipped_ticks_to_repeat_is_inconclusive() {
     let mut scenario = idle(SimulationConfig::default().progress(never));
     simulate(&scenario, 1).assert_violates("never");
 
-    scenario.simulation.steps = 1_000;
+    scenario.simulation_config_mut().steps = 1_000;
     let checked = simulate(&scenario, 1);
     assert!(matches!(checked.verdict, Verdict::Inconclusive { .. }), "{}", checked.verdict);
     assert!(has_note(&checked, "ticks were skipped"));

@@ -59,7 +59,8 @@ fn a_lost_sector_makes_the_journal_unreadable() {
     let mut scenario = Ledger::new(Engine::Fjall { syncs: true, compacts: false }).intact();
     // On a slow disk, most power failures interrupt a sync.
     scenario.protocol.disk_latency(200.ms());
-    scenario.simulation = scenario.simulation.lasts(20.s(), 20.s());
+    let config = scenario.simulation_config().clone().lasts(20.s(), 20.s());
+    scenario = scenario.simulation(config);
     let expected = fjall::Error::JournalRecovery(fjall::JournalRecoveryError::ChecksumMismatch);
     assert_eq!(assert_finds(&scenario, "intact"), expected.to_string());
 }

@@ -153,7 +153,8 @@ impl Ledger {
     /// Like [`Ledger::durable`], but without power failures.
     pub fn durable_under_kills(self) -> Scenario<Process<Ledger>> {
         let mut scenario = self.durable();
-        scenario.simulation.kinds.power = false;
+        scenario.simulation_config_mut().kinds =
+            Some(FaultKinds { power: false, ..scenario.simulated_faults() });
         scenario
     }
 }

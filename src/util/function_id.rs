@@ -1,6 +1,9 @@
 //! Identifies the functions of a scenario across runs of one executable.
 
 use std::any::TypeId;
+use std::fmt::{self, Debug};
+use std::ops::Deref;
+use std::sync::Arc;
 
 /// Identifies a function in every process of this executable, where that is possible.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -44,5 +47,46 @@ impl FunctionId {
     /// Returns whether this is an address that is near enough to be in this executable.
     pub(crate) fn is_in_executable(self) -> bool {
         matches!(self, FunctionId::Pointer(offset) if i32::try_from(offset).is_ok())
+    }
+}
+
+/// A function or a closure that was given to a scenario. Call it like a function.
+pub struct UserFn<F: ?Sized> {
+    /// A closure that only adapts another to a wrapper of its protocol has the id of that one.
+    pub(crate) id: FunctionId,
+    pub(crate) call: Arc<F>,
+}
+
+/// Returns a [`UserFn`] for a closure or a function with the signature of the pointer type.
+macro_rules! user_fn {
+    ($function:ident as $pointer:ty) => {{
+        use $crate::util::function_id::{FunctionId, UserFn};
+        // A function pointer has a size, but captures nothing.
+        let id = match (&$function as &dyn std::any::Any).downcast_ref::<$pointer>() {
+            Some(pointer) => FunctionId::at(*pointer as usize),
+            None => FunctionId::of(&$function),
+        };
+        UserFn { id, call: std::sync::Arc::new($function) }
+    }};
+}
+pub(crate) use user_fn;
+
+impl<F: ?Sized> Clone for UserFn<F> {
+    fn clone(&self) -> Self {
+        UserFn { id: self.id, call: Arc::clone(&self.call) }
+    }
+}
+
+impl<F: ?Sized> Deref for UserFn<F> {
+    type Target = F;
+
+    fn deref(&self) -> &F {
+        &self.call
+    }
+}
+
+impl<F: ?Sized> Debug for UserFn<F> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.id.fmt(f)
     }
 }

@@ -1,0 +1,79 @@
+//! What the other crates of this project share with the engine, and what its macros expand to.
+//!
+//! None of it is part of the API, and any release may change it.
+
+use crate::{Protocol, Scenario, To, World};
+
+// For the runtimes of services and programs.
+pub use crate::protocol::activity::{Activity, Transfer};
+pub use crate::protocol::adapters::{incarnation::Incarnation, usage::AdapterUse};
+pub use crate::protocol::node::delegate;
+pub use crate::protocol::pacing::{Flow, Pacing, Shape, StepSummary, ThreadStall};
+pub use crate::protocol::panic_site::resume_panic;
+pub use crate::protocol::profile::{RuntimeProfile, TimedShrinking};
+pub use crate::protocol::runtime::{RuntimeFault, RuntimeHooks};
+pub use crate::protocol::watchdog::{LIMIT_ENV_VAR, begin_poll, idle};
+pub use crate::scenario::audit::{
+    AuditedStep, FailurePolicy, KnownViolation, Required, RunAudit, RunStatus,
+};
+pub use crate::scenario::document::{DocumentHost, DocumentReplica, hosted_documents};
+pub use crate::scenario::failure::text::signed_reason;
+
+// For the command line, `check-raft` and the grader.
+pub use crate::catalog::list_parameter::ListParameter;
+pub use crate::counterexample::error::{what_has_changed, what_is_wrong};
+pub use crate::counterexample::files::{
+    decoded, read, try_to_write, write_atomically, write_to_first_free, write_whole,
+};
+pub use crate::explain::notation::abbreviate;
+pub use crate::explore::packed::large::identity::has_checkpoint;
+pub use crate::observer::LimitReached;
+pub use crate::report::replayed_file::{ProofAdvice, ReplayDetails};
+pub use crate::simulate::ignored::IgnoredBound;
+pub use crate::system::explicit;
+pub use crate::testing::profile::profile_advice;
+pub use crate::testing::watch::LimitWatcher;
+pub use crate::util::names::choose_among;
+pub use crate::util::words::{escape_controls, invisible_character, printable};
+pub use crate::util::{exact, shell};
+
+// For the `play` page.
+pub use crate::play::live::{Action, LiveRun};
+pub use crate::play::long_run::RunWindow;
+pub use crate::play::page::PAGE;
+
+/// The default check.
+pub mod check {
+    pub use crate::check::*;
+}
+
+/// The memory of this process and machine.
+pub mod memory {
+    pub use crate::testing::memory::*;
+}
+
+/// Parameters that are lists of digits.
+pub mod digits {
+    pub use crate::catalog::digits::*;
+}
+
+/// What the tables of scenarios and bugs expand to.
+pub mod tables {
+    pub use crate::catalog::tables::*;
+}
+
+/// What `#[data(Compact)]` expands to.
+pub mod compact {
+    pub use crate::protocol::transitions::compact::{BitReader, BitWriter, Compact};
+    pub use splitbrain_macros::Compact;
+}
+
+/// Returns the inputs of each scripted client, for tests that are an oracle.
+pub fn client_scripts<P: Protocol>(scenario: &Scenario<P>) -> Vec<Vec<(To, P::Input)>> {
+    scenario.scripts.iter().map(|script| script.inputs.clone()).collect()
+}
+
+/// Returns whether `world` satisfies the scenario's state constraints, for the same tests.
+pub fn is_within_constraints<P: Protocol>(scenario: &Scenario<P>, world: &World<P>) -> bool {
+    scenario.includes(world)
+}
