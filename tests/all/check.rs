@@ -197,9 +197,9 @@ fn inputs_repeat_only_on_request() {
 
 #[test]
 fn a_pass_says_how_to_repeat_inputs_and_a_counterexample_that_it_does() {
-    let both = SimulationConfig::default().fault_kinds(FaultKinds::NONE).repeats(true);
-    pin(&draft(Retry::Plain).simulation(both.clone()).check().verdict);
-    for config in [both, SimulationConfig::default().repeats(false)] {
+    let silent = SimulationConfig::default().fault_kinds(FaultKinds::NONE);
+    pin(&draft(Retry::Plain).simulation(silent.clone()).check().verdict);
+    for config in [silent, SimulationConfig::default().repeats(false)] {
         let scenario = draft(Retry::Plain).simulation(config);
         let checked = scenario.check_using(&CheckOptions::new().repeats(true));
         checked.assert_violates("once");

@@ -11,7 +11,7 @@
 //! let verdict = checked.looked.told;
 //! assert!(matches!(verdict, HistoryVerdict::Violated { .. }), "the write had completed");
 //! assert_eq!(checked.answers.checked, 1);
-//! # Ok::<(), splitbrain_histories::Misread>(())
+//! # Ok::<(), splitbrain_histories::ParseError>(())
 //! ```
 //!
 //! [`transactions`] checks the isolation of a database's transactions. `splitbrain linearize` and

@@ -12,7 +12,7 @@
 //! let history = Transactions::of(records, None)?;
 //! let found = history.check_level(Level::Serializable.into(), &mut |_steps| true)?;
 //! assert!(matches!(found, Serialization::Violated(_)), "each comes before the other");
-//! # Ok::<(), splitbrain_histories::Misread>(())
+//! # Ok::<(), splitbrain_histories::ParseError>(())
 //! ```
 
 mod levels;

@@ -131,7 +131,7 @@ impl fmt::Display for Reading {
 /// let mut bob = AnyCrdt::new(Kind::OrSet, ReplicaId::new(1));
 /// bob.merge(&delta);
 /// assert_eq!(bob.value(), Reading::Values(vec![7]));
-/// assert!(bob.knows_as_much_as(&alice));
+/// assert!(bob.includes(&alice));
 /// ```
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]

@@ -229,7 +229,6 @@ impl Protocol for Ring {
 pub trait Network: Saved<Input = Input, Event = ()> {
     const HAS_CONNECTIONS: bool;
     fn wrap(scenario: Scenario<Ring>, resets: u16, is_tcp: bool) -> Scenario<Self>;
-    fn state(state: &Self::State) -> &State;
 }
 
 impl Network for Ring {
@@ -237,18 +236,12 @@ impl Network for Ring {
     fn wrap(scenario: Scenario<Ring>, _: u16, _: bool) -> Scenario<Ring> {
         scenario
     }
-    fn state(state: &State) -> &State {
-        state
-    }
 }
 
 impl Network for WithConnections<Ring> {
     const HAS_CONNECTIONS: bool = true;
     fn wrap(scenario: Scenario<Ring>, resets: u16, is_tcp: bool) -> Scenario<Self> {
         if is_tcp { scenario.with_tcp(resets) } else { scenario.with_connections(resets) }
-    }
-    fn state(state: &Self::State) -> &State {
-        state
     }
 }
 
