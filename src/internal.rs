@@ -17,7 +17,7 @@ pub use crate::scenario::audit::{
     AuditedStep, FailurePolicy, KnownViolation, Required, RunAudit, RunStatus,
 };
 pub use crate::scenario::document::{DocumentHost, DocumentReplica, hosted_documents};
-pub use crate::scenario::failure::text::signed_reason;
+pub use crate::scenario::failure::signed_error;
 
 // For the command line, `check-raft` and the grader.
 pub use crate::catalog::list_parameter::ListParameter;

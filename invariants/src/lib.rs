@@ -145,6 +145,8 @@ pub use list_order::ListOrder;
 pub use monotonic::Monotonic;
 pub use mutual_exclusion::MutualExclusion;
 pub use prefix_order::{common_prefix, compatible, is_prefix, prefix_order};
+#[doc(hidden)]
+pub use result::ErrorKind;
 pub use result::{InvariantError, InvariantResult, Value, violated};
 pub use validity::Validity;
 

@@ -21,21 +21,51 @@ impl<T: Clone + Eq + Ord + Hash + Debug + Send + Sync + 'static> Value for T {}
 /// let error = InvariantError::new("term 2 has two leaders: n0, then n2");
 /// assert_eq!(error.to_string(), "term 2 has two leaders: n0, then n2");
 /// ```
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[doc(alias = "Violation")]
 pub struct InvariantError {
     reason: String,
+    kind: ErrorKind,
+}
+
+/// What a check of splitbrain itself knows about its violation, beside the reason.
+#[doc(hidden)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+pub enum ErrorKind {
+    /// Nothing.
+    Stated,
+    /// It is a failure of a real program, which this hash identifies.
+    Signed(u64),
+    /// Equal changes have given a document two views.
+    TwoViews,
 }
 
 impl InvariantError {
     /// Creates a violation with the given reason.
     pub fn new(reason: impl Into<String>) -> Self {
-        InvariantError { reason: reason.into() }
+        InvariantError { reason: reason.into(), kind: ErrorKind::Stated }
+    }
+
+    #[doc(hidden)]
+    pub fn with_kind(self, kind: ErrorKind) -> Self {
+        InvariantError { kind, ..self }
+    }
+
+    #[doc(hidden)]
+    pub fn kind(&self) -> ErrorKind {
+        self.kind
     }
 
     /// Returns the reason, a sentence without a final period.
     pub fn reason(&self) -> &str {
         &self.reason
+    }
+}
+
+// A monitor may store an error, and its `Debug` output appears in traces.
+impl Debug for InvariantError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("InvariantError").field("reason", &self.reason).finish()
     }
 }
 

@@ -25,7 +25,6 @@ use crate::report::{
 };
 use crate::scenario::Failure;
 use crate::scenario::facts::{Facts, Note};
-use crate::scenario::failure::text::may_describe_panic;
 use crate::shrink::{Effort, Minimality};
 use crate::simulate::campaign::{Extras, Preview, shards};
 use crate::simulate::{Campaign, CampaignState, DistinctFailure, PacedRuns, Sampler};
@@ -163,10 +162,7 @@ impl dyn AnyModel + '_ {
     /// If a saved counterexample fails for `reason`, and that is a panic, returns its location.
     #[doc(hidden)]
     #[inline]
-    pub fn panic_site(&self, text: &str, file_name: &str, reason: &str) -> Option<String> {
-        if !may_describe_panic(reason) {
-            return None;
-        }
+    pub fn panic_site(&self, text: &str, file_name: &str) -> Option<String> {
         let (file, scenario) = restore(self, text, file_name).ok()?;
         file.panic_site(&scenario)
     }
@@ -317,7 +313,7 @@ impl dyn AnyModel + '_ {
         let (scenario, run) = trace_to_goal(self, request, goal, limits, observer)?;
         let found_by = FoundBy::Explore;
         let minimality = Minimality::AsFound;
-        Ok(Counterexample::of(&scenario, run, &Failure::none(), found_by, minimality).text()?)
+        Ok(Counterexample::new(&scenario, run, Failure::none(), found_by, minimality).text()?)
     }
 }
 

@@ -49,11 +49,8 @@ pub enum FileError {
         /// The value of `format`.
         found: String,
     },
-    /// The file has another version of the format.
-    #[error(
-        "{place} is of version {found} of the format, and this splitbrain reads version \
-         {VERSION}; find the counterexample again, or use the splitbrain that wrote the file"
-    )]
+    /// The file is from a newer release, or has a version that does not exist.
+    #[error("{place}: {}", other_version(*found))]
     OtherVersion {
         /// The file.
         place: String,
@@ -80,6 +77,17 @@ pub enum FileError {
         /// The error message.
         why: String,
     },
+}
+
+/// Says why a file of this version cannot be read.
+pub(super) fn other_version(found: u64) -> String {
+    if found < VERSION.into() {
+        return format!("its `version` is {found}, but the first version of the format is 1");
+    }
+    format!(
+        "it is from a newer release of splitbrain: it has version {found} of the format, and this \
+         release reads up to version {VERSION}; upgrade splitbrain, or find the counterexample again"
+    )
 }
 
 /// Returns the message of a JSON error without its position.

@@ -6,7 +6,7 @@ use crate::counterexample::finish::{Candidate, FailingRun, Finished, Given, fini
 use crate::counterexample::{Counterexample, FoundBy};
 use crate::explore::{Exploration, Found};
 use crate::observer::Observer;
-use crate::scenario::failure::needs::{Markers, SimulationSetting};
+use crate::scenario::failure::needs::SimulationSetting;
 use crate::scenario::unreplayable::UnreplayableRun;
 use crate::scenario::verdict::{Evidence, Omission};
 use crate::scenario::{DETERMINISTIC, Failure, Violation};
@@ -103,6 +103,7 @@ fn searched_candidate(trace: Vec<AnyStep>, facts: Failure, searched: &AnyScenari
         minimality: Minimality::AsFound,
         origin: None,
         extra_faults: ExtraFaults::default(),
+        input_seeds: Vec::new(),
     }
 }
 
@@ -216,6 +217,7 @@ fn candidate_of(failure: &FailedRun, scenario: &AnyScenario) -> Candidate {
         minimality: Minimality::AsFound,
         origin: Some(Origin { seed, run, plan: plan.clone() }),
         extra_faults: ExtraFaults::default().with_simulated(scenario, plan),
+        input_seeds: Vec::new(),
     }
 }
 
@@ -263,7 +265,8 @@ pub(crate) fn finish_file(
         }
         _ => None,
     };
-    let Markers { excluded_crashes, effort_to_find, .. } = file.markers();
+    let (excluded_crashes, effort_to_find) =
+        (file.needs().excluded_crashes, file.check().effort_to_find);
     let own = ExtraFaults::default().with_steps(scenario, &file.steps);
     let candidate = Candidate {
         facts,
@@ -273,6 +276,7 @@ pub(crate) fn finish_file(
         minimality: Minimality::AsFound,
         extra_faults: origin.as_ref().map_or(own, |it| own.with_simulated(scenario, &it.plan)),
         origin,
+        input_seeds: file.recorded.input_seeds,
     };
     let given = Given { scenario, effort_to_find, excluded_crashes, ..given };
     finish(candidate, given, effort, observer)

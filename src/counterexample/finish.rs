@@ -7,7 +7,9 @@ use crate::counterexample::{Counterexample, FoundBy};
 use crate::observer::{GRACE, Observer};
 use crate::protocol::{Act, NodeId};
 use crate::scenario::audit::KnownViolation;
-use crate::scenario::failure::needs::{CheckBudget, Markers, NodeBits, SimulationSetting};
+use crate::scenario::failure::needs::{
+    CheckBudget, FindingCheck, Needs, NodeBits, SimulationSetting,
+};
 use crate::scenario::{Failure, Invariant, Violation};
 use crate::shrink::costly::later_within_budget;
 use crate::shrink::faults::ExtraFaults;
@@ -16,6 +18,7 @@ use crate::shrink::{
 };
 use crate::simulate::{Rerun, StallKind};
 use crate::system::starts::initial_step_count;
+use crate::system::untyped::recipes::Recipe;
 use crate::system::untyped::{AnyScenario, AnyStep};
 
 /// What the user gave to a check. The engines may have worked on narrower copies of it.
@@ -47,7 +50,7 @@ impl<'a> Given<'a> {
 
     /// Returns a scenario with the options of the check that has found the failure of a file.
     pub(crate) fn as_in(file: &Counterexample, scenario: &'a AnyScenario) -> Given<'a> {
-        let Markers { simulation, default_check, .. } = file.markers();
+        let FindingCheck { simulation, default_check, .. } = file.check();
         Given { simulation, default_check, ..Given::new(scenario) }
     }
 
@@ -69,6 +72,8 @@ pub(crate) struct Candidate {
     pub(super) origin: Option<Origin>,
     /// The kinds of fault that the simulation or the file allows.
     pub(super) extra_faults: ExtraFaults,
+    /// For each input of a trace that was shrunk or saved, how the strategy has made it.
+    pub(super) input_seeds: Vec<Option<Recipe>>,
 }
 
 impl Candidate {
@@ -183,6 +188,7 @@ fn shrink(
         minimality,
         origin: origin.clone(),
         extra_faults: *extra_faults,
+        input_seeds: Vec::new(),
     };
 
     Some(match &original.run {
@@ -193,10 +199,19 @@ fn shrink(
                 None => Source::Other,
             };
             let Shrunk { scenario, trace, violation, minimality, tries, stages, .. } =
-                shrink_trace(scenario, steps, invariant, source, given.known, effort, observer)
-                    .ok()?;
+                shrink_trace(
+                    scenario,
+                    (steps, &original.input_seeds),
+                    invariant,
+                    source,
+                    given.known,
+                    effort,
+                    observer,
+                )
+                .ok()?;
+            let input_seeds = scenario.recipes_of(&trace);
             let shrunk = candidate(scenario, FailingRun::Trace(trace), violation, minimality);
-            (shrunk, Shrinking { tries, stages })
+            (Candidate { input_seeds, ..shrunk }, Shrinking { tries, stages })
         }
         FailingRun::Stall(stall) => {
             let ShrunkRun { scenario, run, violation, minimality, tries, stages, .. } =
@@ -231,23 +246,24 @@ fn record(
     given: Given<'_>,
     observer: &dyn Observer,
 ) -> Counterexample {
-    let Candidate { facts, run, found_by, minimality, .. } = failure;
+    let Candidate { facts, run, found_by, minimality, input_seeds, .. } = failure;
     let (steps, run) = match run {
         FailingRun::Trace(steps) => (steps, None),
         FailingRun::Stall(run) => (Vec::new(), Some(run)),
     };
     let crashes = |id: &NodeId| steps.iter().any(|step| step.node == *id && step.act == Act::Crash);
     let rules = scenario.find_invariant(&facts.invariant).and_then(Invariant::recovery_rules);
-    let markers = Markers {
+    let needs = Needs {
         inputs: run.as_ref().and_then(|run| scenario.inputs_digest(run.key().streams())),
         excluded_crashes: given.excluded_crashes.iter().filter(crashes).collect(),
         has_drift: rules.is_some_and(|rules| rules.judges_drift),
         loses_in_flight: needs_implicit_loss(&facts, &steps, scenario, observer),
         later: later_faults(&facts, &steps, scenario, observer),
-        effort_to_find: given.effort_to_find,
-        simulation: given.simulation,
-        default_check: given.default_check,
     };
-    let failure = facts.recorded(markers);
-    Counterexample { run, ..Counterexample::of(scenario, steps, &failure, found_by, minimality) }
+
+    let mut file = Counterexample::new(scenario, steps, facts.needing(needs), found_by, minimality);
+    let Given { default_check, simulation, effort_to_find, .. } = given;
+    file.recorded.check = FindingCheck { default_check, simulation, effort_to_find };
+    file.recorded.input_seeds = input_seeds;
+    Counterexample { run, ..file }
 }

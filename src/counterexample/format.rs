@@ -6,18 +6,21 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 use serde_json::value::RawValue;
 
+use crate::counterexample::error::other_version;
+use crate::counterexample::format1::{self, FormerWording};
 use crate::counterexample::{
-    Counterexample, FORMAT, FileError, FoundBy, VERSION, ViolationKind, what_has_changed,
+    Counterexample, FORMAT, FileError, FoundBy, Recorded, VERSION, ViolationKind, what_has_changed,
     what_is_wrong,
 };
 use crate::protocol::{Links, Protocol, Saved, Step};
 use crate::scenario::connections::advice_on_other_links;
-use crate::scenario::failure::text::with_kind;
+use crate::scenario::failure::Details;
+use crate::scenario::failure::needs::FindingCheck;
+use crate::scenario::failure::saved::{SavedFailure, SavedNeeds};
 use crate::shrink::Minimality;
 use crate::simulate::Rerun;
-use crate::system::untyped::{
-    AnyAct, AnyProtocol, AnyScenario, AnyStep, Codec, SavedValue, Value, ValueRole,
-};
+use crate::system::untyped::recipes::Recipe;
+use crate::system::untyped::{AnyAct, AnyProtocol, AnyStep, Codec, SavedValue, Value, ValueRole};
 use crate::util::exact;
 
 /// The fields of a counterexample that can be read without knowing its protocol.
@@ -40,7 +43,7 @@ impl Header {
     ///
     /// # Errors
     ///
-    /// The text is not a counterexample, or has another version.
+    /// The text is not a counterexample, or is from a newer release.
     #[inline]
     pub fn parse(text: &str, file_name: &str) -> Result<Header, FileError> {
         #[derive(Deserialize)]
@@ -55,7 +58,7 @@ impl Header {
                 found: kind.format,
             });
         }
-        if kind.version != u64::from(VERSION) {
+        if !(1..=u64::from(VERSION)).contains(&kind.version) {
             return Err(FileError::OtherVersion {
                 place: file_name.to_string(),
                 found: kind.version,
@@ -89,14 +92,26 @@ struct Fields<C, S> {
     model: String,
     scenario: String,
     bug: Option<String>,
+    #[serde(default)]
     parameters: BTreeMap<String, u64>,
     #[serde(deserialize_with = "cluster")]
     nodes: usize,
     links: Links,
     protocol: C,
     invariant: String,
+    /// Only format 1 has it.
     violation: Option<ViolationKind>,
     reason: String,
+    #[serde(default)]
+    failure: SavedFailure,
+    #[serde(default)]
+    needs: SavedNeeds,
+    #[serde(default)]
+    check: FindingCheck,
+    #[serde(default)]
+    input_seeds: Vec<Option<Recipe>>,
+    #[serde(default)]
+    migrated: bool,
     found_by: FoundBy,
     minimality: Minimality,
     #[serde(default)]
@@ -105,10 +120,41 @@ struct Fields<C, S> {
 }
 
 impl<C, P: Protocol> Fields<C, Step<P>> {
-    fn into_counterexample(self, protocol: P) -> Counterexample<P> {
-        Counterexample {
+    /// Returns the counterexample in today's format.
+    ///
+    /// # Errors
+    /// It has a field of another format than its own, which would be ignored.
+    fn into_counterexample(self, protocol: P) -> Result<Counterexample<P>, String> {
+        let mut reason = self.reason;
+        let mut recorded = Recorded {
+            details: Details::from_saved(self.failure, self.needs),
+            check: self.check,
+            input_seeds: self.input_seeds,
+            former_wording: self.migrated.then_some(FormerWording),
+        };
+
+        match self.version {
+            1 if recorded != Recorded::default() => {
+                return Err("it has fields of version 2, but its `version` is 1".to_string());
+            }
+            1 => {
+                let read = format1::read(&self.invariant, &reason, self.violation);
+                (reason, recorded.details, recorded.check) =
+                    (read.reason, read.details, read.check);
+                recorded.former_wording = (!read.is_quoted).then_some(FormerWording);
+            }
+            VERSION if self.violation.is_some() => {
+                return Err(
+                    "it has the field `violation` of version 1, but its `version` is 2".into()
+                );
+            }
+            VERSION => {}
+            other => return Err(other_version(other.into())),
+        }
+
+        Ok(Counterexample {
             format: self.format,
-            version: self.version,
+            version: VERSION,
             model: self.model,
             scenario: self.scenario,
             bug: self.bug,
@@ -117,16 +163,13 @@ impl<C, P: Protocol> Fields<C, Step<P>> {
             links: self.links,
             protocol,
             invariant: self.invariant,
-            // Only in a file without `violation` does the reason decide the kind.
-            reason: match self.violation {
-                Some(kind) => with_kind(self.reason, kind),
-                None => self.reason,
-            },
+            reason,
+            recorded,
             found_by: self.found_by,
             minimality: self.minimality,
             run: self.run,
             steps: self.steps,
-        }
+        })
     }
 }
 
@@ -134,7 +177,7 @@ impl<'de, P: Saved> Deserialize<'de> for Counterexample<P> {
     fn deserialize<D: serde::Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
         let fields = Fields::<P, Step<P>>::deserialize(from)?;
         let protocol = fields.protocol.clone();
-        Ok(fields.into_counterexample(protocol))
+        fields.into_counterexample(protocol).map_err(serde::de::Error::custom)
     }
 }
 
@@ -198,6 +241,7 @@ pub(crate) fn parse_for(
         return Err(FileError::Unknown { place: file_name.to_string(), why: why.to_string() });
     }
     let file = fields.into_counterexample(protocol);
+    let file = file.map_err(|why| FileError::Unknown { place: file_name.to_string(), why })?;
     file.check_steps(file_name, |step| file.check_step(step))?;
     Ok(file)
 }
@@ -281,15 +325,6 @@ impl Counterexample {
     /// # Errors
     /// A value of the protocol cannot be written so that it reads back.
     pub(crate) fn text(&self) -> Result<String, FileError> {
-        self.text_with(self.kind())
-    }
-
-    /// Like [`text`](Self::text), but the scenario rules out a kind that only the wording suggests.
-    pub(crate) fn text_in(&self, scenario: &AnyScenario) -> Result<String, FileError> {
-        self.text_with(self.failure(scenario).kind())
-    }
-
-    fn text_with(&self, kind: Option<ViolationKind>) -> Result<String, FileError> {
         let codec = self.protocol.codec();
         let to_error = |error: serde_json::Error| FileError::Unknown {
             place: format!("the trace of `{}`", self.scenario),
@@ -308,17 +343,23 @@ impl Counterexample {
             ("version", json(&self.version)),
             ("model", json(&self.model)),
             ("scenario", json(&self.scenario)),
-            ("bug", json(&self.bug)),
-            ("parameters", json(&self.parameters)),
+        ];
+        fields.extend(self.bug.as_ref().map(|bug| ("bug", json(bug))));
+        if !self.parameters.is_empty() {
+            fields.push(("parameters", json(&self.parameters)));
+        }
+        fields.extend([
             ("nodes", json(&self.nodes)),
             ("links", json(&self.links)),
             ("protocol", codec.write_protocol(&self.protocol).map_err(to_error)?),
             ("invariant", json(&self.invariant)),
             ("reason", json(&self.reason)),
+        ]);
+        fields.extend(self.recorded.fields().map(|(name, value)| (name, json(&value))));
+        fields.extend([
             ("found_by", found_by(&self.found_by)),
             ("minimality", json(&self.minimality)),
-        ];
-        fields.extend(kind.map(|kind| ("violation", json(&kind))));
+        ]);
         let pretty = |run| serde_json::to_string_pretty(run).expect("a plan is JSON");
         let run = self.run.as_ref().map(|run| ("run", pretty(run).replace('\n', "\n  ")));
         fields.extend(run);

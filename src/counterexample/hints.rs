@@ -141,7 +141,7 @@ impl<P: Protocol> Counterexample<P> {
         let may_repeat = scenario.repeats()
             || matches!(self.found_by, FoundBy::Simulate { .. }) && !scenario.generates_requests();
         let (_, client) = repeating.next().filter(|_| may_repeat)?;
-        let is_once = self.markers().simulation.repeats() == Some(false);
+        let is_once = self.check().simulation.repeats() == Some(false);
         let setting = match (scenario.repeats() && !is_once, scenario.retries()) {
             (true, _) => "SimulationConfig::repeats",
             (false, true) => "SimulationConfig::answered",

@@ -11,7 +11,9 @@ pub(crate) mod files;
 pub(crate) mod findings;
 pub(crate) mod finish;
 mod format;
+mod format1;
 mod hints;
+mod recorded;
 mod replay;
 mod validate;
 
@@ -22,9 +24,8 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 
 use crate::protocol::{Embeds, Links, Protocol, Saved, Step};
-use crate::scenario::failure::needs::Markers;
-use crate::scenario::failure::text::with_markers;
-use crate::scenario::{Failure, Scenario, Violation};
+use crate::scenario::failure::needs::{FindingCheck, Needs};
+use crate::scenario::{Scenario, Violation};
 use crate::shrink::Minimality;
 use crate::simulate::{Rerun, RunId};
 use crate::system::starts::initial_step_count;
@@ -37,12 +38,13 @@ pub(crate) use error::{what_has_changed, what_is_wrong};
 pub(crate) use files::{decoded, read, write_to_first_free, write_whole};
 pub use format::Header;
 pub(crate) use format::{parse, parse_for};
+pub use recorded::Recorded;
 
 /// The value of the `format` field in every counterexample.
 pub const FORMAT: &str = "splitbrain-counterexample";
 
-/// The version of the format written, and the only one read.
-pub const VERSION: u32 = 1;
+/// The version of the format that is written. All earlier ones are read too.
+pub const VERSION: u32 = 2;
 
 /// The JSON Schema of the format.
 pub const SCHEMA: &str = include_str!("../../docs/counterexample.schema.json");
@@ -72,10 +74,11 @@ pub struct Counterexample<P: Protocol = AnyProtocol> {
     /// The invariant violated at the last step or, for a run, the progress goal that it misses.
     /// Empty if there is no violation.
     pub invariant: String,
-    /// Why the invariant does not hold. It may end in markers, such as `[with restarts]`, for the
-    /// faults and settings that the failure depends on. A text that would be read as such facts is
-    /// between `[text]` and `[end of text]`.
+    /// Why the invariant does not hold, for readers.
     pub reason: String,
+    /// What replaying it, and checking a fix, must know of the violation.
+    #[serde(flatten)]
+    pub recorded: Recorded,
     /// The engine that found it.
     pub found_by: FoundBy,
     /// How short it is known to be.
@@ -128,19 +131,7 @@ impl<P: Protocol> Counterexample<P> {
         found_by: FoundBy,
         minimality: Minimality,
     ) -> Counterexample<P> {
-        let failure = Failure::from_violation(scenario, &violation);
-        Counterexample::of(scenario, steps, &failure, found_by, minimality)
-    }
-
-    /// Like [`new`](Self::new), in the engine's own terms.
-    pub(crate) fn of(
-        scenario: &Scenario<P>,
-        steps: Vec<Step<P>>,
-        failure: &Failure,
-        found_by: FoundBy,
-        minimality: Minimality,
-    ) -> Counterexample<P> {
-        let recorded = scenario.protocol.runtime().for_saving();
+        let saved = scenario.protocol.runtime().for_saving();
         Counterexample {
             format: FORMAT.to_string(),
             version: VERSION,
@@ -150,9 +141,10 @@ impl<P: Protocol> Counterexample<P> {
             parameters: scenario.parameters.clone(),
             nodes: scenario.nodes,
             links: scenario.links,
-            protocol: recorded.unwrap_or_else(|| scenario.protocol.clone()),
-            invariant: failure.invariant.clone(),
-            reason: failure.to_saved(),
+            protocol: saved.unwrap_or_else(|| scenario.protocol.clone()),
+            recorded: Recorded::of(&violation),
+            invariant: violation.invariant,
+            reason: violation.reason,
             found_by,
             minimality,
             run: None,
@@ -179,21 +171,25 @@ impl<P: Protocol> Counterexample<P> {
 
     /// Returns the kind of the violation, if it concerns recovery or the fairness of a specification.
     pub fn kind(&self) -> Option<ViolationKind> {
-        Failure::from_saved(&self.invariant, &self.reason).kind()
+        self.violation().kind()
     }
 
-    /// Returns what the file records of the check that has found it.
-    pub(crate) fn markers(&self) -> Markers {
-        Failure::from_saved(&self.invariant, &self.reason).markers()
+    /// Returns the check that has found it.
+    pub(crate) fn check(&self) -> FindingCheck {
+        self.recorded.check
     }
 
-    pub(crate) fn set_markers(&mut self, markers: Markers) {
-        self.reason = with_markers(&self.reason, markers);
+    pub(crate) fn needs(&self) -> Needs {
+        self.recorded.details.needs
     }
 
-    /// Returns the failure as the engine describes it.
-    pub(crate) fn failure(&self, scenario: &Scenario<P>) -> Failure {
-        Failure::from_saved_in(scenario, &self.invariant, &self.reason)
+    fn violation(&self) -> Violation {
+        Violation::from_parts(&self.invariant, &self.reason, &self.recorded.details)
+    }
+
+    /// Returns its violation, with the facts that `scenario` does not rule out.
+    pub(crate) fn failure(&self, scenario: &Scenario<P>) -> Violation {
+        Violation::from_parts_in(scenario, &self.invariant, &self.reason, &self.recorded.details)
     }
 
     /// Returns the reason as reports show it.
@@ -246,7 +242,7 @@ impl<P: Saved> Counterexample<P> {
         self.untyped().text().unwrap_or_else(|error| panic!("{error}"))
     }
 
-    /// Saves the counterexample with [`write_whole`], creating missing folders.
+    /// Saves the counterexample as a whole or not at all, and creates missing folders.
     ///
     /// # Errors
     ///
@@ -292,6 +288,7 @@ fn with_protocol<P: Protocol, Q: Protocol>(
         protocol,
         invariant: file.invariant,
         reason: file.reason,
+        recorded: file.recorded,
         found_by: file.found_by,
         minimality: file.minimality,
         run: file.run,

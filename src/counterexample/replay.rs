@@ -3,15 +3,14 @@
 use std::any::{Any, type_name};
 use std::borrow::Cow;
 
-use super::Counterexample;
+use super::{Counterexample, Recorded};
 use crate::explain::liveness::Unrecovered;
 use crate::explain::{
     CompactDiagram, Highlights, RenderedTrace, Timeline, abbreviate, render, render_run,
     run_to_itf, run_to_svg, to_itf, trace_to_svg, unrecovered_to_itf,
 };
 use crate::protocol::{Act, Links, NodeId, Protocol, Step};
-use crate::scenario::failure::text::Recorded;
-use crate::scenario::{Failure, Invariant, InvariantKind, Scenario, Violation};
+use crate::scenario::{DETERMINISTIC, Failure, Invariant, InvariantKind, Scenario, Violation};
 use crate::simulate::Rerun;
 use crate::system::replay::{ReplayDivergence, replay_all, replayed};
 use crate::system::untyped::{AnyProtocol, AnyScenario, untyped_steps};
@@ -50,8 +49,8 @@ impl<P: Protocol> Counterexample<P> {
     /// A stalled run has no steps, so its inputs are only the same while their strategy is.
     fn replay_run(&self, run: &Rerun, scenario: &AnyScenario) -> Replayed {
         let replay = run.replay(scenario, &self.invariant);
-        let is_same = matches!(&replay, Replayed::Fails { steps, failure } if self.has_recorded(*steps, failure));
-        let recorded = self.markers().inputs;
+        let is_same = matches!(&replay, Replayed::Fails { steps, failure } if self.is_as_recorded(*steps, failure));
+        let recorded = self.needs().inputs;
         if is_same || recorded.is_none() || recorded == scenario.inputs_digest(run.key().streams())
         {
             return replay;
@@ -96,15 +95,29 @@ impl<P: Protocol> Counterexample<P> {
     /// Returns whether a violation after `steps` steps matches the recorded length and reason. A stalled
     /// run may have any length.
     pub fn is_as_recorded(&self, steps: usize, violation: &Violation) -> bool {
-        self.has_recorded(steps, &Failure::from_violation_of(&self.protocol, violation))
+        // The steps of a stall depend on the simulator's clients, which differ between releases.
+        if steps != self.length() && self.run.is_none() {
+            return false;
+        }
+
+        let pair = (&self.violation(), violation);
+        let is_bundled = self.is_of_bundled_model();
+        self.has_same_words(violation)
+            || self
+                .recorded
+                .former_wording
+                .is_some_and(|it| it.may_become(pair, is_bundled, abbreviate))
     }
 
-    /// Like [`is_as_recorded`](Self::is_as_recorded), in the engine's own terms.
-    pub(crate) fn has_recorded(&self, steps: usize, failure: &Failure) -> bool {
-        let Counterexample { invariant, reason, .. } = self;
-        let recorded = Recorded { invariant, reason, is_bundled: self.is_of_bundled_model() };
-        // The steps of a stall depend on the simulator's clients, which differ between releases.
-        (steps == self.length() || self.run.is_some()) && recorded.matches(failure, abbreviate)
+    /// Returns whether this release would record `found` as the file has it.
+    pub(crate) fn has_same_words(&self, found: &Violation) -> bool {
+        let recorded = self.violation();
+        let cause = |it: &Violation| (it.is_panic(), it.signature());
+        // A nondeterministic handler gives a different reason each time, and each replay may find
+        // another two of many views.
+        recorded.invariant == DETERMINISTIC && found.invariant == DETERMINISTIC
+            || recorded.has_two_views() && found.has_two_views()
+            || cause(&recorded) == cause(found) && found.reads_as(&recorded.reason)
     }
 
     /// Returns whether one of splitbrain's own crates has the protocol, and a catalog the scenario.
@@ -177,11 +190,27 @@ impl Counterexample {
         file
     }
 
-    /// Returns a copy that records another failure.
+    /// Returns a copy that records another failure, and nothing else of this one.
     #[inline]
     pub(crate) fn with_failure(&self, failure: &Failure) -> Counterexample {
-        let (invariant, reason) = (failure.invariant.clone(), failure.to_saved());
-        Counterexample { invariant, reason, ..self.clone() }
+        let (invariant, reason) = (failure.invariant.clone(), failure.reason.clone());
+        Counterexample { invariant, reason, recorded: Recorded::of(failure), ..self.clone() }
+    }
+
+    /// Returns a copy with today's account of the same failure.
+    #[inline]
+    pub(crate) fn reworded(&self, failure: &Failure) -> Counterexample {
+        let mut file = self.with_failure(&failure.clone().needing(self.needs()));
+        file.recorded.check = self.check();
+        file.recorded.input_seeds.clone_from(&self.recorded.input_seeds);
+        file
+    }
+
+    #[inline]
+    pub(crate) fn without_former_wording(&self) -> Counterexample {
+        let mut file = self.clone();
+        file.recorded.former_wording = None;
+        file
     }
 
     /// Returns the file for the links of `scenario`, and for the nodes that it has gained.

@@ -129,11 +129,7 @@ fn broken_prefix(scenario: &AnyScenario) -> Option<Exploration> {
     if let Replay::Breaks { steps: length, violation } = replay(scenario, steps, None) {
         explored.amend(|evidence| evidence.violation = Some(violation.clone()));
         let trace = steps[..length].to_vec();
-        explored.found.push(Found {
-            invariant: violation.invariant,
-            reason: violation.reason,
-            trace,
-        });
+        explored.found.push(Found::of(&violation, trace));
         explored.begun_at = length;
     }
     Some(explored)

@@ -7,8 +7,9 @@ use serde::Serialize;
 use crate::explore::coverage::Coverage;
 use crate::protocol::{Protocol, Step};
 use crate::scenario::facts::{Facts, Note, Reduction};
+use crate::scenario::failure::Details;
 use crate::scenario::verdict::{Evidence, Verdict};
-use crate::scenario::{Bound, DETERMINISTIC, Failure, InvariantKind, Violation};
+use crate::scenario::{Bound, DETERMINISTIC, InvariantKind, Violation};
 use crate::system::replay::{Replay, is_within_bounds, replay};
 use crate::system::untyped::{AnyProtocol, AnyScenario, AnyStep, ConvertSteps};
 
@@ -22,6 +23,7 @@ pub struct Found<P: Protocol = AnyProtocol> {
     pub reason: String,
     /// The steps from the initial state to the violation.
     pub trace: Vec<Step<P>>,
+    details: Details,
 }
 
 /// The result of an exploration.
@@ -174,18 +176,20 @@ pub enum ObsoleteMessages {
 
 impl<P: Protocol> Found<P> {
     pub(super) fn map_steps<Q: Protocol>(self, convert: ConvertSteps<P, Q>) -> Found<Q> {
-        Found { invariant: self.invariant, reason: self.reason, trace: convert(&self.trace) }
+        let Found { invariant, reason, trace, details } = self;
+        Found { invariant, reason, trace: convert(&trace), details }
+    }
+
+    /// Returns the violation, for [`Counterexample::new`](crate::counterexample::Counterexample::new).
+    pub fn violation(&self) -> Violation {
+        Violation::from_parts(&self.invariant, &self.reason, &self.details)
     }
 }
 
 impl Found {
-    pub(super) fn of(failure: &Failure, trace: Vec<AnyStep>) -> Found {
-        let Violation { invariant, reason } = failure.to_violation();
-        Found { invariant, reason, trace }
-    }
-
-    pub(crate) fn violation(&self) -> Violation {
-        Violation { invariant: self.invariant.clone(), reason: self.reason.clone() }
+    pub(super) fn of(violation: &Violation, trace: Vec<AnyStep>) -> Found {
+        let (invariant, reason) = (violation.invariant.clone(), violation.reason.clone());
+        Found { invariant, reason, trace, details: violation.details().clone() }
     }
 
     /// Returns whether the trace is a run within the scenario's bounds that violates the invariant.

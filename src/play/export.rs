@@ -126,7 +126,7 @@ impl Play {
             steps.retain(|step| !matches!(step.act, Act::Drop { .. }));
         }
         let minimality = Minimality::AsFound;
-        let file = Counterexample::of(&self.scenario, steps, &violation, FoundBy::Hand, minimality);
+        let file = Counterexample::new(&self.scenario, steps, violation, FoundBy::Hand, minimality);
         self.scenario.protocol.has_codec().then(|| file.text().ok())?
     }
 

@@ -58,7 +58,7 @@ fn verdict_of(scenario: &AnyScenario, evidence: &Evidence, by: CheckedBy) -> Ver
         let nothing = "anything to check, because it has no invariant and no goal";
         evidence.unreached.push(nothing.to_string());
     }
-    evidence.verdict().with_node_names(scenario)
+    evidence.verdict_in(scenario)
 }
 
 /// A description of the scenario that was checked.
@@ -515,7 +515,7 @@ impl CounterexampleReport {
             (Some(hint), unrendered(scenario, file))
         });
 
-        let (text, hint) = match file.text_in(scenario) {
+        let (text, hint) = match file.text() {
             Ok(text) => (text, hint),
             Err(error) => (String::new(), Some(error.to_string())),
         };

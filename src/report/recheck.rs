@@ -116,7 +116,7 @@ fn runs_to_find(file: &Counterexample) -> u64 {
     match file.found_by {
         FoundBy::Simulate { run, .. } => {
             let own = RunId::of(run).timed().saturating_add(1);
-            own.max(file.markers().effort_to_find.unwrap_or(0))
+            own.max(file.check().effort_to_find.unwrap_or(0))
         }
         FoundBy::Explore | FoundBy::Hand => 0,
     }

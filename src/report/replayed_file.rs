@@ -42,6 +42,8 @@ pub struct ReplayDetails {
     pub advice: Option<ProofAdvice>,
     /// Remarks on the verdict.
     pub notes: Vec<String>,
+    /// Whether the replay has ended in a panic.
+    pub has_panicked: bool,
 }
 
 /// What could turn a sample into a proof.

@@ -1,6 +1,7 @@
 //! Goals that only a whole simulated run can decide, such as "a crash comes between an update and a
 //! read". Checks of real programs use them to show that a pass has tested something.
 
+use crate::invariants::InvariantError;
 use crate::protocol::profile::RuntimeProfile;
 use crate::protocol::runtime::RuntimeFault;
 use crate::protocol::{Node, NodeId, Nodes, Protocol, Span};
@@ -14,7 +15,7 @@ pub trait RunAudit<P: Protocol> {
     /// Observes a step. Returns whether the run has shown progress since faults stopped.
     fn observe(&mut self, step: &AuditedStep<'_, P>) -> bool;
     /// Returns why the run misses its progress goal when its time is up, if it does.
-    fn stall(&self) -> Option<String>;
+    fn stall(&self) -> Option<InvariantError>;
     /// Returns whether it has reported progress without giving it the full time.
     fn has_ended_early(&self) -> bool;
     /// Returns whether the run has reached an audited goal.

@@ -26,17 +26,6 @@ pub const NO_PANIC: &str = "no-panic";
 /// The name of the built-in invariant that handlers are pure functions.
 pub const DETERMINISTIC: &str = "deterministic";
 
-/// A violated invariant and the reason.
-#[derive(
-    Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, serde::Serialize, serde::Deserialize,
-)]
-pub struct Violation {
-    /// The name of the invariant.
-    pub invariant: String,
-    /// The reason, with the offending values.
-    pub reason: String,
-}
-
 /// A property that must hold; see [`Scenario::invariant`](crate::Scenario::invariant).
 ///
 /// Every constructor takes a short name, a one-sentence description for reports, and a function

@@ -1,9 +1,9 @@
 //! Which inputs of a protocol's [`RandomInputs`] a run and a search get.
 //!
 //! An input depends only on the streams of its run, its client, its number and the attempt. So a stalled
-//! run repeats, and the shrinker can find where a value came from.
+//! run repeats.
 
-use crate::protocol::{ClientId, NodeId, Protocol, RandomInputs};
+use crate::protocol::{ClientId, Data, NodeId, Protocol, RandomInputs};
 use crate::scenario::{ClientScript, Scenario, To};
 use crate::util::random::mix;
 use crate::util::words::stable_hash;
@@ -13,14 +13,14 @@ pub(crate) const ATTEMPTS: u32 = 1 << 16;
 /// The attempts of a search to find an input that it does not have yet.
 const SEARCH_ATTEMPTS: u32 = 64;
 /// The streams of the inputs that a search gets in place of scripts.
-pub(crate) const SEARCH_STREAMS: (u64, u64) = (0, u64::MAX);
+pub(super) const SEARCH_STREAMS: (u64, u64) = (0, u64::MAX);
 /// The number of those inputs.
 const SEARCH_INPUTS: u32 = 3;
 /// One input in this many has the seed of an earlier one. Large values would never be equal by chance.
 const REUSE: u64 = 8;
 
 /// Returns the seed of an input. `streams` are the seed and the number of its run.
-pub(crate) fn input_seed(streams: (u64, u64), client: ClientId, number: u32, attempt: u32) -> u64 {
+fn input_seed(streams: (u64, u64), client: ClientId, number: u32, attempt: u32) -> u64 {
     let of = |client: u64, number: u64, attempt: u64| {
         [streams.1, client, number, attempt].into_iter().fold(streams.0, mix)
     };
@@ -36,6 +36,15 @@ pub(crate) fn input_count((seed, run): (u64, u64), client: ClientId, max: u16) -
     let of_run = mix(mix(seed, run), u64::MAX);
     let max = if of_run.is_multiple_of(2) { max } else { max.div_ceil(4) };
     1 + (mix(of_run, client.0.into()) % u64::from(max)) as u32
+}
+
+/// An input of a strategy, with the seed that has made it.
+#[derive(Clone)]
+pub(crate) struct SampledInput<I> {
+    pub(crate) client: ClientId,
+    pub(crate) seed: u64,
+    pub(crate) to: To,
+    pub(crate) input: I,
 }
 
 impl<I: std::fmt::Debug + 'static> RandomInputs<I> {
@@ -54,8 +63,20 @@ impl<I: std::fmt::Debug + 'static> RandomInputs<I> {
         number: u32,
         attempt: u32,
     ) -> (To, I) {
+        let SampledInput { to, input, .. } = self.sample_seeded(streams, client, number, attempt);
+        (to, input)
+    }
+
+    pub(crate) fn sample_seeded(
+        &self,
+        streams: (u64, u64),
+        client: ClientId,
+        number: u32,
+        attempt: u32,
+    ) -> SampledInput<I> {
         let seed = input_seed(streams, client, number, attempt);
-        (self.target(seed), self.tree(client, number, seed).current())
+        let input = self.tree(client, number, seed).current();
+        SampledInput { client, seed, to: self.target(seed), input }
     }
 }
 
@@ -135,15 +156,25 @@ impl<P: Protocol> Scenario<P> {
 
 /// Returns a few inputs that differ if they can. Each has its own client if there are enough, so that one
 /// that is refused holds no other back.
+pub(crate) fn search_inputs<I: Data>(inputs: &RandomInputs<I>) -> Vec<SampledInput<I>> {
+    let clients = u32::from(inputs.clients).min(SEARCH_INPUTS);
+    let mut all: Vec<SampledInput<I>> = Vec::new();
+    for index in 0..SEARCH_INPUTS.min(clients * u32::from(inputs.per_client)) {
+        let (client, number) = (ClientId((index % clients) as u8), index / clients);
+        let sample = |attempt| inputs.sample_seeded(SEARCH_STREAMS, client, number, attempt);
+        let is_new = |new: &SampledInput<I>| {
+            all.iter().all(|old| (old.to, &old.input) != (new.to, &new.input))
+        };
+        all.push((0..SEARCH_ATTEMPTS).map(sample).find(is_new).unwrap_or_else(|| sample(0)));
+    }
+    all
+}
+
 fn sampled_scripts<P: Protocol>(inputs: &RandomInputs<P::Input>) -> Vec<ClientScript<P>> {
     let clients = u32::from(inputs.clients).min(SEARCH_INPUTS);
     let mut scripts = vec![ClientScript::<P> { inputs: Vec::new() }; clients as usize];
-    for index in 0..SEARCH_INPUTS.min(clients * u32::from(inputs.per_client)) {
-        let (client, number) = (ClientId((index % clients) as u8), index / clients);
-        let sample = |attempt| inputs.sample(SEARCH_STREAMS, client, number, attempt);
-        let is_new = |new: &_| scripts.iter().all(|script| !script.inputs.contains(new));
-        let input = (0..SEARCH_ATTEMPTS).map(sample).find(is_new).unwrap_or_else(|| sample(0));
-        scripts[usize::from(client.0)].inputs.push(input);
+    for SampledInput { client, to, input, .. } in search_inputs(inputs) {
+        scripts[usize::from(client.0)].inputs.push((to, input));
     }
     scripts
 }

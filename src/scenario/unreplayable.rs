@@ -61,7 +61,7 @@ impl UnreplayableRun {
 
 impl fmt::Display for UnreplayableRun {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Violation { invariant, reason } = &self.violation;
+        let Violation { invariant, reason, .. } = &self.violation;
         writeln!(f, "this run violated `{invariant}`, but is not replayable: {reason}")?;
         self.panic_site.iter().try_for_each(|site| writeln!(f, "  note: {site}"))?;
         f.write_str(&self.last_steps())

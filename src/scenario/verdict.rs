@@ -70,11 +70,13 @@ impl fmt::Display for Omission {
             Omission::Stopped(why) | Omission::Pruned(why) | Omission::Unchecked(why) => {
                 f.write_str(why)
             }
-            Omission::Unconfirmed { violation: Violation { invariant, reason }, why } => write!(
-                f,
-                "a violation of `{invariant}` was found ({reason}), but the scenario does not \
+            Omission::Unconfirmed { violation: Violation { invariant, reason, .. }, why } => {
+                write!(
+                    f,
+                    "a violation of `{invariant}` was found ({reason}), but the scenario does not \
                  confirm it: {why}"
-            ),
+                )
+            }
             Omission::Waypoints => {
                 f.write_str("a search with waypoints covers only the states after them")
             }
@@ -125,7 +127,7 @@ impl Evidence {
     /// out, otherwise vacuous if anything was never reached, and only otherwise holds.
     pub fn verdict(&self) -> Verdict {
         let covered = self.covered.clone();
-        if let Some(Violation { invariant, reason }) = self.violation.clone() {
+        if let Some(Violation { invariant, reason, .. }) = self.violation.clone() {
             Verdict::Violated { invariant, reason }
         } else if !self.omitted.is_empty() {
             let reasons: Vec<String> = self.omitted.iter().map(Omission::to_string).collect();
@@ -135,6 +137,16 @@ impl Evidence {
         } else {
             Verdict::Holds { covered }
         }
+    }
+
+    /// Like [`verdict`](Self::verdict), with the names of nodes in the reason.
+    pub(crate) fn verdict_in<P: Protocol>(&self, scenario: &Scenario<P>) -> Verdict {
+        let mut verdict = self.verdict();
+        if let (Verdict::Violated { reason, .. }, Some(violation)) = (&mut verdict, &self.violation)
+        {
+            *reason = violation.describe(scenario);
+        }
+        verdict
     }
 }
 
@@ -185,16 +197,6 @@ impl Verdict {
     pub fn holds(&self) -> bool {
         matches!(self, Verdict::Holds { .. })
     }
-
-    /// Replaces node ids in the reason with the scenario's node names.
-    pub(crate) fn with_node_names<P: Protocol>(&self, scenario: &Scenario<P>) -> Verdict {
-        let mut verdict = self.clone();
-        if let Verdict::Violated { invariant, reason } = &mut verdict {
-            let violation = Violation { invariant: invariant.clone(), reason: reason.clone() };
-            *reason = scenario.reason_of(&violation);
-        }
-        verdict
-    }
 }
 
 impl fmt::Display for Verdict {
@@ -219,8 +221,7 @@ mod tests {
         for case in 0..8 {
             let [violated, omitted, unreached] = [4, 2, 1].map(|bit| case & bit != 0);
             let evidence = Evidence {
-                violation: violated
-                    .then(|| Violation { invariant: "safe".into(), reason: "it is not".into() }),
+                violation: violated.then(|| Violation::new("safe", "it is not")),
                 omitted: omitted.then_some(Omission::Waypoints).into_iter().collect(),
                 unreached: unreached.then(|| "a goal".to_string()).into_iter().collect(),
                 covered: String::new(),

@@ -235,7 +235,7 @@ pub fn shrink<P: Protocol>(
     let erased = scenario.erased();
     let trace = untyped_steps(trace);
     let source = origin.map_or(Source::Other, Source::Run);
-    let shrunk = shrink_trace(&erased, &trace, invariant, source, &[], effort, observer)?;
+    let shrunk = shrink_trace(&erased, (&trace, &[]), invariant, source, &[], effort, observer)?;
     Ok(shrunk.typed(scenario))
 }
 

@@ -4,7 +4,9 @@ use crate::protocol::{NodeId, Span};
 use crate::scenario::{Invariant, InvariantKind};
 use crate::shrink::targets::Targets;
 use crate::shrink::{Origin, Shrinkable, Shrinker, TraceShrinker};
+use crate::simulate::RunKey;
 use crate::simulate::campaign::{self, Extras};
+use crate::simulate::run::PreparedScenario;
 use crate::simulate::{Campaign, FailedRun, Plans, Preset, Sampler, record, simulate};
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
@@ -101,7 +103,13 @@ impl Shrinkable for Vec<AnyStep> {
         let failure = run.failure(&shrinker.scenario);
         let fails = run.replays && shrinker.kind.includes(&shrinker.scenario, &failure);
         if fails {
-            shrinker.scenario.learn_recipes(&run.trace, (run.seed, run.run));
+            if shrinker.scenario.has_random_inputs() {
+                let (key, invariant) =
+                    (RunKey::decode(run.seed, run.run), &run.violation.invariant);
+                let sampled = PreparedScenario::new(&shrinker.scenario)
+                    .sampled_inputs(&run.plan, key, invariant);
+                shrinker.scenario.learn_recipes(sampled);
+            }
             shrinker.accept(run.trace, failure);
         }
         fails

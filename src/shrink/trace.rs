@@ -3,19 +3,24 @@
 use crate::explore::order::minimize_switches;
 use crate::observer::{GRACE, Observer};
 use crate::scenario::audit::KnownViolation;
-use crate::scenario::sampled_inputs::SEARCH_STREAMS;
+use crate::scenario::sampled_inputs::{SampledInput, search_inputs};
 use crate::scenario::{DETERMINISTIC, Failure, NO_PANIC};
+use crate::shrink::Origin;
 use crate::shrink::allowed::Allowed;
 use crate::shrink::faults::ExtraFaults;
 use crate::shrink::fix_status::may_depend_on_samples;
 use crate::shrink::lenient::{self, DebugCache, Replayer, RewriteStrategy};
 use crate::shrink::requests::{Requests, Substitute};
 use crate::shrink::{
-    EarlyStop, Effort, Minimality, Origin, SHORT_TRACE, Shrinker, Shrunk, TraceShrinker, costly,
-    edits, search, steps, system, ticks, values, windows,
+    EarlyStop, Effort, Minimality, SHORT_TRACE, Shrinker, Shrunk, TraceShrinker, costly, edits,
+    search, steps, system, ticks, values, windows,
 };
+use crate::simulate::RunKey;
+use crate::simulate::run::PreparedScenario;
 use crate::system::replay::replayed;
 use crate::system::starts::initial_step_count;
+use crate::system::untyped::Value;
+use crate::system::untyped::recipes::Recipe;
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
 use crate::system::{LivenessViolation, Replayed};
 
@@ -44,10 +49,27 @@ struct InOrder {
     reserved: u64,
 }
 
+/// Returns the inputs that the source of a trace has taken from the protocol's strategy, if it has.
+fn sampled_inputs(
+    scenario: &AnyScenario,
+    source: Source<'_>,
+    invariant: &str,
+) -> Option<Vec<SampledInput<Value>>> {
+    let inputs = scenario.random_inputs()?;
+    match source {
+        Source::Run(Origin { seed, run, plan }) => {
+            let key = RunKey::decode(*seed, *run);
+            Some(PreparedScenario::new(scenario).sampled_inputs(plan, key, invariant))
+        }
+        Source::Search => scenario.scripts_from_strategy().map(|_| search_inputs(&inputs)),
+        Source::Other => None,
+    }
+}
+
 /// Implements [`shrink`](super::shrink). The result is none of the `known` violations.
 pub(crate) fn shrink_trace(
     scenario: &AnyScenario,
-    trace: &[AnyStep],
+    (trace, input_seeds): (&[AnyStep], &[Option<Recipe>]),
     invariant: &str,
     source: Source<'_>,
     known: &[KnownViolation],
@@ -75,11 +97,6 @@ pub(crate) fn shrink_trace(
     if origin.is_some() && !scenario.runs_programs() && effort.states == Effort::default().states {
         shrinker.effort.states = STATES_FOR_RUNS;
     }
-    let streams = match source {
-        Source::Run(origin) => Some((origin.seed, origin.run)),
-        Source::Search => scenario.scripts_from_strategy().map(|_| SEARCH_STREAMS),
-        Source::Other => None,
-    };
     let (mut in_order, mut has_recipes) = (None, false);
     let mut minimality = shrinker.until_interrupted(|shrinker| {
         // Removing steps would break the loop of a lasso, and exploration finds a short one.
@@ -88,8 +105,9 @@ pub(crate) fn shrink_trace(
             return shrinker.stop(EarlyStop::Unsupported);
         }
         shrinker.keep_only_target();
-        if let Some(streams) = streams.filter(|_| scenario.has_random_inputs()) {
-            scenario.learn_recipes(&shrinker.failing, streams);
+        if let Some(sampled) = sampled_inputs(scenario, source, invariant) {
+            scenario.learn_recipes(sampled);
+            scenario.add_recipes(trace, input_seeds);
             has_recipes = invariant != DETERMINISTIC && !scenario.runs_programs();
         }
         shrinker.allowed =

@@ -30,6 +30,8 @@ pub struct SearchState<P: Protocol = AnyProtocol> {
     pub watches: Arc<Vec<MonitorState<P>>>,
     /// The node whose handler panicked, and the panic. No step is enabled after a panic.
     pub panicked: Option<(NodeId, Panicked)>,
+    /// Set if it was the predicate of this goal.
+    pub(crate) panicked_goal: Option<Box<str>>,
 }
 
 /// What a check needs to know of the step that has led to a state.
@@ -197,7 +199,7 @@ impl<P: Protocol> SearchState<P> {
         let mut observations = Observations::default();
         let before = scenario.maps_states().then(|| self.mapped(scenario));
         if let Err(panic) = self.world.apply(scenario, step, out) {
-            self.panicked = Some((step.node, panic.to_panicked()));
+            self.set_panic(Some((step.node, &panic)));
             observations.panicked = Some(panic);
             return observations;
         }
@@ -211,7 +213,7 @@ impl<P: Protocol> SearchState<P> {
             Dispatcher::new(&scenario.protocol, &scenario.goals, monitors, &mut observations)
                 .observe_step(step, node, out);
         }
-        self.panicked = observations.panicked.as_ref().map(|it| (step.node, it.to_panicked()));
+        self.set_panic(observations.panicked.as_ref().map(|it| (step.node, it)));
         observations.marks.extend_from_slice(&out.marks);
         if let Act::Timeout(action) = &step.act
             && scenario.has_refinement(RefinementKind::Actions)
@@ -232,10 +234,33 @@ impl<P: Protocol> SearchState<P> {
         observations
     }
 
+    /// Creates a state in which nothing has panicked.
+    pub(crate) fn of(
+        world: World<P>,
+        budget_usage: Arc<BudgetUsage>,
+        watches: Arc<Vec<MonitorState<P>>>,
+    ) -> Self {
+        SearchState { world, budget_usage, watches, panicked: None, panicked_goal: None }
+    }
+
+    /// Records a panic at a node. Its site is no part of a state.
+    pub(crate) fn set_panic(&mut self, panic: Option<(NodeId, &Panic)>) {
+        self.panicked = panic.map(|(node, panic)| (node, Panicked(panic.message.clone())));
+        self.panicked_goal = panic.and_then(|(_, panic)| panic.goal.as_deref().map(Box::from));
+    }
+
+    pub(crate) fn panic(&self) -> Option<(NodeId, Panic)> {
+        let (node, Panicked(message)) = self.panicked.clone()?;
+        Some((
+            node,
+            Panic { message, goal: self.panicked_goal.as_deref().map(String::from), site: None },
+        ))
+    }
+
     /// Returns why no step is enabled after a panic.
     pub(crate) fn panic_reason(&self) -> Option<String> {
-        let (node, panicked) = self.panicked.as_ref()?;
-        Some(Reason::of_step_panic(*node, Panic::from_panicked(panicked)).to_string())
+        let (node, panic) = self.panic()?;
+        Some(Reason::of_step_panic(node, panic).to_string())
     }
 
     fn mapped(&self, scenario: &Scenario<P>) -> MappedStates {
@@ -251,10 +276,10 @@ impl<P: Protocol> SearchState<P> {
 
     /// Like [`violations`](Self::violations), in the engine's own terms.
     pub(crate) fn failures(&self, scenario: &Scenario<P>, last: LastStep<'_>) -> Vec<Failure> {
-        if let Some((node, panicked)) = &self.panicked {
-            let panic = last.panic.cloned().unwrap_or_else(|| Panic::from_panicked(panicked));
+        if let Some((node, panic)) = self.panic() {
+            let panic = last.panic.cloned().unwrap_or(panic);
             let mut found = violated_before_panic(scenario, &self.world);
-            found.push(Failure::of_panic(&scenario.protocol, *node, panic));
+            found.push(Failure::of_panic(&scenario.protocol, node, panic));
             return found;
         }
 

@@ -247,10 +247,10 @@ impl<P: Protocol> Start<P> {
             }
         };
 
-        let panicked = observations.panicked.as_ref().map(|panic| (node, panic.to_panicked()));
         observations.has_sampled = out.choices.has_sampled;
         let usage = BudgetUsage::new(scenario).into();
-        let state = SearchState { world, budget_usage: usage, watches: monitors.into(), panicked };
+        let mut state = SearchState::of(world, usage, monitors.into());
+        state.set_panic(observations.panicked.as_ref().map(|panic| (node, panic)));
         (Start { steps, state, observations, in_constraint: true, twins: Vec::new() }, next)
     }
 }

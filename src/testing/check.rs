@@ -402,7 +402,7 @@ fn add_known(finding: &mut FinishedFinding, known: &[Occurrences], scenario: &An
         if !matches!(finding.verdict, Verdict::Violated { .. }) {
             let evidence =
                 Evidence { violation: Some(first.to_violation()), ..Evidence::default() };
-            finding.verdict = evidence.verdict().with_node_names(scenario);
+            finding.verdict = evidence.verdict_in(scenario);
         }
     }
 }

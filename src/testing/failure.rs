@@ -53,7 +53,7 @@ pub(super) fn save_and_describe(
         ));
     }
 
-    let saved = save(scenario, file).map_err(|error| error.to_string());
+    let saved = save(file).map_err(|error| error.to_string());
     let time = time.max(MIN_DRAWING_TIME).max(grace_for(scenario));
     let observer = TestObserver::with_time_limit(&format!("drawing {}", file.invariant), time);
     let drawn = observer.interrupt(Duration::ZERO).run(|| draw(scenario, file, &saved, novelty));

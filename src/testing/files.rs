@@ -24,13 +24,12 @@ const MAX_PLAY_STEPS: usize = 100;
 const MAX_PLAY_TIME: Duration = Duration::from_secs(10);
 
 /// Saves a counterexample under a free name.
-pub(super) fn save(scenario: &AnyScenario, file: &Counterexample) -> Result<PathBuf, FileError> {
-    save_as(scenario, file, &output_folder(), &file_stem(&file.scenario, &file.invariant))
+pub(super) fn save(file: &Counterexample) -> Result<PathBuf, FileError> {
+    save_as(file, &output_folder(), &file_stem(&file.scenario, &file.invariant))
 }
 
 /// Saves a counterexample in `folder`, under the first free name that starts with `stem`.
 pub(super) fn save_as(
-    scenario: &AnyScenario,
     file: &Counterexample,
     folder: &Path,
     stem: &str,
@@ -38,7 +37,7 @@ pub(super) fn save_as(
     // Tests of other bugs, settings or engines may share the name, and run at the same time.
     let name = |n: u64| if n == 1 { format!("{stem}.json") } else { format!("{stem}-{n}.json") };
     let paths = (1..).map(|n| folder.join(name(n)));
-    write_to_first_free(paths, &file.text_in(scenario)?)
+    write_to_first_free(paths, &file.text()?)
 }
 
 /// Saves the longer views of a model's counterexample beside its `path`, and returns the one to

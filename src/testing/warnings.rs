@@ -22,7 +22,7 @@ impl Warning {
 
     fn save_in(&self, folder: &Path) -> Result<Option<PathBuf>, FileError> {
         let Some((scenario, file)) = self.trace() else { return Ok(None) };
-        let path = save_as(scenario, file, folder, &file_stem(&file.scenario, self.kind().name()))?;
+        let path = save_as(file, folder, &file_stem(&file.scenario, self.kind().name()))?;
 
         // There is no page to play it, which would take steps beyond the trace. Even `Debug` may panic
         // outside the scenario.

@@ -180,14 +180,14 @@ fn only_one_function_derives_verdicts() {
 }
 
 #[test]
-fn only_one_file_and_the_file_format_parse_a_reason() {
-    const TEXT: &str = "src/scenario/failure/text.rs";
+fn only_the_reader_of_format_1_parses_a_reason() {
+    const TEXT: &str = "src/counterexample/format1.rs";
     let folders = ["src", "cli/src", "async/src", "crates/summary/src", "examples/exercises/src"];
     let mut all = Vec::from_iter(folders.into_iter().flat_map(sources));
 
     // Each of its fixed words is a constant, and no other file looks for one.
     let (_, text) = all.remove(all.iter().position(|(path, _)| path == TEXT).expect("it exists"));
-    let constants = &text[..text.find("pub fn").expect("a function")];
+    let constants = &text[..text.find("struct Read").expect("its result")];
     let words = Vec::from_iter(constants.split('"').skip(1).step_by(2).filter(|it| it.len() > 9));
     assert!(words.len() > 30, "{words:?}");
     let searches = ["contains", "starts_with", "ends_with", "strip_prefix", "strip_suffix"];
@@ -214,19 +214,25 @@ fn only_one_file_and_the_file_format_parse_a_reason() {
         ];
         let mut parsers = with_parts(&all, &[&format!("reason.{search}(")]);
         parsers.retain(|path| !exempt.contains(&(path, search)));
-        assert_eq!(parsers, [""; 0], "use a method of `Failure`");
+        assert_eq!(parsers, [""; 0], "use a method of `Violation`");
     }
-    let markers = ["[with restarts]", "[with drops]", "[simulation: ", "[signature ", "[text]"];
-    assert_eq!(with_parts(&all, &markers), [""; 0]);
-
-    // Only files are read with their markers: counterexamples, and the checkpoints of a search.
-    let files = [
-        "src/counterexample/mod.rs",
-        "src/explore/packed/large/checkpoint.rs",
-        "src/explore/packed/large/window.rs",
+    let markers = [
+        "[with restarts]",
+        "[with drops]",
+        "[simulation: ",
+        "[signature ",
+        "[text]",
+        "[with drift]",
+        "[with crashes",
+        "[random inputs",
+        "[found by",
     ];
-    assert_eq!(with_parts(&all, &["Failure::from_saved"]), files);
-    assert_eq!(with_words(&all, &["with_kind"]), ["src/counterexample/format.rs"]);
+    assert_eq!(with_parts(&all, &markers), [""; 0]);
+    assert_eq!(
+        with_parts(&all, &["format1::read"]),
+        ["src/counterexample/format.rs"],
+        "only the loader"
+    );
     assert_eq!(with_parts(&all, &["file.kind()"]), [""; 0], "use `file.failure(scenario)`");
 }
 

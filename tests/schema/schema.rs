@@ -56,6 +56,17 @@ fn every_counterexample_matches_the_schema() {
 }
 
 #[test]
+fn files_of_version_1_match_their_schema() {
+    let schema = include_str!("../../docs/counterexample-1.schema.json");
+    let schema = jsonschema::validator_for(&serde_json::from_str(schema).unwrap()).unwrap();
+    let old = files(&Path::new(REPOSITORY).join(".ci/saved/relay"));
+    assert!(!old.is_empty());
+    for (path, text) in old {
+        assert!(schema.is_valid(&serde_json::from_str(&text).unwrap()), "{}", path.display());
+    }
+}
+
+#[test]
 fn the_schema_rejects_invalid_files() {
     let schema: Value = serde_json::from_str(SCHEMA).expect("the schema is JSON");
     let schema = jsonschema::validator_for(&schema).expect("the schema is a schema");
@@ -63,7 +74,7 @@ fn the_schema_rejects_invalid_files() {
     let good: Value = serde_json::from_str(&text).expect("JSON");
     let first = "/steps/0";
     let table = [
-        ("another version", "/version", json!(2)),
+        ("another version", "/version", json!(1)),
         ("another format", "/format", json!("trace")),
         ("a number of nodes in words", "/nodes", json!("three")),
         ("no nodes", "/nodes", json!(0)),
@@ -102,7 +113,9 @@ fn the_schema_rejects_invalid_files() {
         *bad.pointer_mut(pointer).expect("a place in the file") = value;
         assert!(!schema.is_valid(&bad), "{description}");
     }
-    for field in good.as_object().expect("an object").keys() {
+    let optional = ["bug", "parameters", "failure", "needs", "check"];
+    let fields = good.as_object().expect("an object").keys();
+    for field in fields.filter(|field| !optional.contains(&field.as_str())) {
         let mut bad = good.clone();
         bad.as_object_mut().expect("an object").remove(field);
         assert!(!schema.is_valid(&bad), "without {field}");

@@ -107,10 +107,7 @@ fn replay_file(
     let mut watcher = Watcher::new(path, resources, session.progress)?;
     let (report, details) =
         model.recheck_in_detail(text, path, replay.without_bug, &effort, &mut watcher)?;
-    let panic_site = match &report.outcome {
-        ReplayOutcome::Breaks { reason, .. } => model.panic_site(text, path, reason),
-        _ => None,
-    };
+    let panic_site = details.has_panicked.then(|| model.panic_site(text, path)).flatten();
     Ok((report, details, panic_site))
 }
 

@@ -135,7 +135,7 @@ pub(super) fn run(
     let violation = results
         .kept
         .first()
-        .map(|kept| Violation { invariant: kept.invariant.clone(), reason: kept.reason.clone() });
+        .map(|kept| Violation::new(kept.invariant.clone(), kept.reason.clone()));
     let code = Evidence { violation, omitted, ..Evidence::default() }.verdict().exit_code();
     let state = match code {
         exit::HOLDS => "done",

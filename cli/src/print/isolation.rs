@@ -37,7 +37,7 @@ impl IsolationReport {
             Finding::Violated(anomaly) => {
                 let invariant = flag(level);
                 let reason = self.summary(anomaly);
-                evidence.violation = Some(Violation { invariant, reason });
+                evidence.violation = Some(Violation::new(invariant, reason));
             }
             Finding::Unchecked(message) => {
                 evidence.omitted.push(Omission::Unchecked(message.clone()))

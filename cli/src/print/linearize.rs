@@ -38,7 +38,7 @@ fn evidence(result: &Checked, limit: &str) -> Evidence {
         HistoryVerdict::Violated { operation, key, situations: candidates, .. } => {
             let reason =
                 describe_violation(analysis, &locations, *operation, key.as_deref(), candidates);
-            evidence.violation = Some(Violation { invariant: "linearizable".to_string(), reason });
+            evidence.violation = Some(Violation::new("linearizable", reason));
         }
         HistoryVerdict::Inconclusive { reached, key } => {
             let key = key_suffix(key.as_deref());

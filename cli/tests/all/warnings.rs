@@ -72,7 +72,7 @@ fn only_the_file_of_a_check_says_that_its_fix_must_hold_beyond_the_bounds() {
         let (code, out, err) = run(dir.path(), Flaw::ReusesIds, &arguments);
         assert_eq!(code, 1, "{out}{err}");
         let file = read_text(&with_extension(&dir, "json")[0]);
-        assert_eq!(file.contains("[found by check, budget 1]"), is_marked, "{file}");
+        assert_eq!(file.contains(r#""check": {"budget":1.0"#), is_marked, "{file}");
     }
 }
 

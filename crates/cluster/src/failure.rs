@@ -5,9 +5,10 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 
 use regex_lite::Regex;
-use splitbrain::internal::signed_reason;
+use splitbrain::InvariantError;
+use splitbrain::internal::signed_error;
 use splitbrain::invariants::InvariantResult;
-use splitbrain::{Node, NodeId, Observed, Span, data, violated};
+use splitbrain::{Node, NodeId, Observed, Span, data};
 use splitbrain_process::executable::{Failure, LogTail, date_advice};
 use splitbrain_process::supervision::Restart;
 use splitbrain_process::{Machine, Output, Timer};
@@ -67,7 +68,7 @@ impl Crashes {
                 let is_allowed = state.may_stop() && is_deliberate(failure)
                     || host.has_restart_policy && state.has_quit();
                 if !is_allowed {
-                    return violated(self.reason(node, failure, state));
+                    return Err(self.error(node, failure, state));
                 }
             }
             Output::Event(_) => {}
@@ -75,7 +76,7 @@ impl Crashes {
         Ok(())
     }
 
-    fn reason(&self, node: NodeId, failure: Failure, machine: &Machine) -> String {
+    fn error(&self, node: NodeId, failure: Failure, machine: &Machine) -> InvariantError {
         let (name, Host { log, has_operated, job_advice, .. }) =
             (self.names[node.index()], &self.hosts[node.index()]);
         let mut text = if machine.is_starting() && !has_operated && !self.has_begun {
@@ -96,7 +97,7 @@ impl Crashes {
         text.extend(running.filter(|_| machine.restarts() == 0).map(|(_, advice)| &**advice));
         // A line before a segmentation fault is unrelated to it.
         let cause = is_deliberate(failure).then(|| log.signature(machine.clock(), &self.names));
-        signed_reason(&text, &(failure, cause))
+        signed_error(&text, &(failure, cause))
     }
 }
 
@@ -132,7 +133,7 @@ impl FinalExit {
                 let cause = self.log.cause(Span::ZERO).map(quote_cause);
                 let text = format!("the final check {failure}{}", cause.unwrap_or_default());
                 let signature = (state.failure(), self.log.signature(Span::ZERO, &self.names));
-                return violated(signed_reason(&text, &signature));
+                return Err(signed_error(&text, &signature));
             }
             Output::Event(_) => {}
         }
@@ -151,7 +152,7 @@ pub(crate) fn check_assertion(
     if ignored.iter().any(|part| text.contains(part)) {
         return Ok(());
     }
-    violated(signed_reason(&text, &failed.name))
+    Err(signed_error(&text, &failed.name))
 }
 
 pub(crate) fn check_server(cluster: &Cluster, id: NodeId, node: &Node<Cluster>) -> InvariantResult {
@@ -168,7 +169,7 @@ pub(crate) fn check_server(cluster: &Cluster, id: NodeId, node: &Node<Cluster>) 
     } else {
         format!("{name} {what}; if that is intended, set may_exit = true")
     };
-    violated(signed_reason(&text, &()))
+    Err(signed_error(&text, &()))
 }
 
 /// Like [`check_server`], but leaves a failure to `no-crash`, where it may be known.
@@ -198,6 +199,6 @@ pub(crate) fn check_log(
     };
     patterns.iter().find(matches).map_or(Ok(()), |pattern| {
         let text = format!("the log of {} matches `{pattern}` ({line:.400})", hosts[node.index()]);
-        violated(signed_reason(&text, pattern))
+        Err(signed_error(&text, pattern))
     })
 }

@@ -6,10 +6,9 @@ use std::fmt;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use splitbrain::internal::{escape_controls, signed_reason};
+use splitbrain::internal::{escape_controls, signed_error};
 use splitbrain::invariants::interrupt::{abandon, poll};
 use splitbrain::invariants::{InvariantResult, Phenomenon};
-use splitbrain::violated;
 use splitbrain_histories::Datum;
 use splitbrain_histories::objects::{self, Object};
 use splitbrain_histories::online::{Checker, Rejection};
@@ -156,7 +155,7 @@ impl Log {
                 (text, Signature::Anomaly(anomaly.phenomenon))
             }
         };
-        violated(signed_reason(&text, &signature))
+        Err(signed_error(&text, &signature))
     }
 }
 

@@ -275,7 +275,7 @@ impl<'a> Campaign<'a> {
             return self.evidence.omitted.push(Omission::Stopped(why));
         }
         let invariant = failure.property.name().to_string();
-        self.evidence.violation = Some(Violation { invariant, reason: failure.to_string() });
+        self.evidence.violation = Some(Violation::new(invariant, failure.to_string()));
         self.report.files.insert(COUNTEREXAMPLE.to_string(), store::to_json(&run.case));
         let trace = self.render(run, failure);
         self.report.counterexample = Some(Counterexample {

@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use splitbrain::internal::{escape_controls, signed_reason};
+use splitbrain::InvariantError;
+use splitbrain::internal::{escape_controls, signed_error};
 use splitbrain::{Span, data};
 use splitbrain_process::executable::{self, CrashSignature, LogTail};
 
@@ -95,9 +96,9 @@ impl Failure {
         Signature { property, cause: Cause::clone(&self.cause), is_at_start, crash }
     }
 
-    /// Returns the reason for the engine, which shows it as written.
-    pub fn signed(&self, nodes: &[String]) -> String {
-        signed_reason(&self.to_string(), &self.signature(nodes))
+    /// Returns the error for the engine, which shows it as written.
+    pub fn signed(&self, nodes: &[String]) -> InvariantError {
+        signed_error(&self.to_string(), &self.signature(nodes))
     }
 
     fn crash_log(&self) -> Option<&NodeLog> {

@@ -182,8 +182,8 @@ impl FileCheck<'_> {
         request.threads = request.threads.max(self.observer.threads());
         match check_scenario(scenario, self.fix.timer_type, request, self.observer) {
             Ok(mut report) => {
-                report.simulation = self.file.markers().simulation;
-                Some(report.confirm(self.file.markers().default_check, self.observer))
+                report.simulation = self.file.check().simulation;
+                Some(report.confirm(self.file.check().default_check, self.observer))
             }
             Err(error) => {
                 self.result.refuse(format!("the check cannot run: {error}"));

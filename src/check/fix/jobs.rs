@@ -8,7 +8,7 @@ use crate::check::fix::{Engines, FixRequest, KeptFile};
 use crate::counterexample::confirm::leaves_a_node_down;
 use crate::counterexample::{Counterexample, FoundBy};
 use crate::protocol::Protocol;
-use crate::scenario::failure::needs::{Markers, SimulationSetting};
+use crate::scenario::failure::needs::{FindingCheck, SimulationSetting};
 use crate::scenario::{InvariantKind, NO_PANIC, Scenario};
 use crate::shrink::fix_status::{
     bounded_by, contains, may_depend_on_samples, seems_within_constraint, stays_within_constraint,
@@ -259,7 +259,7 @@ impl FixRequest<'_> {
             only: Some(file.invariant.clone()),
             seed,
             runs: Some(self.effort.sample(file)),
-            repeats: file.markers().simulation.repeats(),
+            repeats: file.check().simulation.repeats(),
             ..CheckRequest::default()
         };
 
@@ -273,7 +273,7 @@ impl FixRequest<'_> {
 
     /// Returns `None` if a default check would add nothing to the file's own jobs.
     pub(super) fn role_of_default_check(&self, file: &Counterexample) -> Option<Role> {
-        let Markers { simulation, default_check, .. } = file.markers();
+        let FindingCheck { simulation, default_check, .. } = file.check();
         // A scenario that is only simulated has had its runs.
         if file.breaks_nothing() || self.engines == Engines::Simulation {
             return None;
@@ -290,7 +290,7 @@ impl FixRequest<'_> {
     /// Returns the budget of the default check for a file.
     fn budget_for(&self, file: &Counterexample) -> f64 {
         let budget = self.effort.budget(self.declared);
-        match file.markers().default_check {
+        match file.check().default_check {
             _ if self.effort.accepts_sample => budget,
             Some(recorded) => budget.min(recorded.factor()),
             None => budget.min(WARNING_BUDGET),
@@ -304,7 +304,7 @@ impl FixRequest<'_> {
         let declared = self.declared;
         let file = |index: usize| &files[index].file;
         let repeats = CheckRequest::default().repeats_in(declared).unwrap_or(declared.repeats());
-        let setting_of = |index: usize| match file(index).markers().simulation {
+        let setting_of = |index: usize| match file(index).check().simulation {
             SimulationSetting::AsDeclared if repeats => SimulationSetting::InputsRepeat,
             SimulationSetting::AsDeclared => SimulationSetting::InputsOnce,
             recorded => recorded,

@@ -65,7 +65,7 @@ impl Judgement {
         counterexample: Option<Finished>,
         file: &Counterexample,
     ) {
-        let Violation { invariant, reason } = &violation;
+        let Violation { invariant, reason, .. } = &violation;
         let (steps, reason) = match &counterexample {
             Some(found) => (found.file.steps_taken(), found.scenario.reason_of(&violation)),
             None => (0, reason.clone()),

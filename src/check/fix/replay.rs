@@ -120,11 +120,12 @@ impl ReplayReport {
             Replayed::RanToEnd | Replayed::Diverges(_) => &file.invariant,
         };
         let invariant = invariant.clone();
+        let has_panicked = matches!(&replay, Replayed::Fails { failure, .. } if failure.is_panic());
         let starts = initial_step_count(&file.steps);
         let outcome = match replay {
             Replayed::Fails { steps, failure } => ReplayOutcome::Breaks {
                 after: steps.saturating_sub(starts),
-                as_recorded: file.has_recorded(steps, &failure),
+                as_recorded: file.is_as_recorded(steps, &failure),
                 reason: failure.describe(scenario),
             },
             Replayed::RanToEnd => ReplayOutcome::RanToEnd,
@@ -147,11 +148,11 @@ impl ReplayReport {
             of_run: file.run.is_some(),
             outcome,
             standing: status,
-            result: evidence.verdict().with_node_names(fix.declared),
+            result: evidence.verdict_in(fix.declared),
         };
         let shown = counterexample.filter(|found| Costs::of(&found.scenario).has_cheap_states);
         let diagram = shown.map(|found| found.file.diagram(&found.scenario));
-        (report, ReplayDetails { diagram, advice, notes })
+        (report, ReplayDetails { diagram, advice, notes, has_panicked })
     }
 }
 

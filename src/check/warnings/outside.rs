@@ -105,11 +105,10 @@ fn with_scripts_repeated(scenario: &AnyScenario, times: usize) -> AnyScenario {
 
 /// Records that the check of a fix must repeat the scripts too, unless it does not simulate.
 fn needing_repeats(mut found: Finished) -> Finished {
-    let mut markers = found.file.markers();
-    if markers.simulation != SimulationSetting::Off {
-        markers.simulation = SimulationSetting::InputsRepeat;
+    let simulation = &mut found.file.recorded.check.simulation;
+    if *simulation != SimulationSetting::Off {
+        *simulation = SimulationSetting::InputsRepeat;
     }
-    found.file.set_markers(markers);
     found
 }
 
@@ -160,13 +159,13 @@ fn crash_excluded_nodes(runner: &mut Runner<'_>) {
 
 /// Returns the warning for a counterexample of the scenario in which excluded nodes are `crashing`.
 fn excluded_crash(found: Finished, crashing: &AnyScenario) -> Warning {
-    let nodes = Vec::from_iter(found.file.markers().excluded_crashes.iter());
+    let nodes = Vec::from_iter(found.file.needs().excluded_crashes.iter());
     if nodes.is_empty() {
         return missed(found);
     }
     let is_restart = |step: &AnyStep| step.act == Act::Restart && nodes.contains(&step.node);
     let restarts =
-        found.file.steps.iter().any(is_restart) || found.file.markers().later != LaterFaults::None;
+        found.file.steps.iter().any(is_restart) || found.file.needs().later != LaterFaults::None;
     let keeps_state = || Survey::of(crashing).keeping_state.iter().any(|id| nodes.contains(id));
 
     let (them, crash, restart) = match nodes.len() {

@@ -172,10 +172,8 @@ impl SearchCuts {
     /// Returns the violation for a search in which no run explains `location`, unless some runs were
     /// not tried.
     pub(super) fn refutation(&self, location: &str) -> Option<Violation> {
-        self.is_exhaustive().then(|| Violation {
-            invariant: LogReport::NO_RUN.to_string(),
-            reason: format!("no run of the model explains {location}"),
-        })
+        let reason = || format!("no run of the model explains {location}");
+        self.is_exhaustive().then(|| Violation::new(LogReport::NO_RUN, reason()))
     }
 }
 

@@ -131,7 +131,7 @@ fn stopped_report(scenario: &AnyScenario, reason: String, lines: usize) -> LogRe
         advice: Vec::new(),
         notes: vec!["the log was not read to its end, so it may have more lines".to_string()],
         last_steps: Vec::new(),
-        run: Counterexample::of(scenario, Vec::new(), &Failure::none(), found_by, minimality)
+        run: Counterexample::new(scenario, Vec::new(), Failure::none(), found_by, minimality)
             .text()
             .unwrap_or_default(),
     }
@@ -332,7 +332,8 @@ impl LogChecker<'_> {
                 break;
             }
         }
-        let Some((Violation { invariant, reason }, length)) = witness.violations.first().cloned()
+        let Some((Violation { invariant, reason, .. }, length)) =
+            witness.violations.first().cloned()
         else {
             return Ok(assessment);
         };
@@ -358,7 +359,7 @@ impl LogChecker<'_> {
         };
         let others = match first {
             Inevitability::Proved => {
-                evidence.violation = Some(Violation { invariant, reason });
+                evidence.violation = Some(Violation::new(invariant, reason));
                 return Ok(assessment);
             }
             Inevitability::Avoidable => "another run explains the log and does not",

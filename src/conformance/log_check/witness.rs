@@ -186,6 +186,7 @@ impl<'a> Replayer<'a> {
                 budget_usage: BudgetUsage::new(relaxed).into(),
                 watches: initial_monitors(relaxed).into(),
                 panicked: None,
+                panicked_goal: None,
             },
             out: strict.outbox(),
             faults: LinkFaults::new(strict),
@@ -393,7 +394,7 @@ impl<'a> Replayer<'a> {
             let Some(error) = error else { return true };
             let invariant = invariant.name.to_string();
             let reason = error.to_string();
-            self.witness.violations.push((Violation { invariant, reason }, length));
+            self.witness.violations.push((Violation::new(invariant, reason), length));
             false
         });
     }

@@ -92,7 +92,7 @@ impl Test {
         let found_by = FoundBy::Explore;
         let minimality = Minimality::AsFound;
         let file =
-            Counterexample::of(scenario, run.to_vec(), &Failure::none(), found_by, minimality);
+            Counterexample::new(scenario, run.to_vec(), Failure::none(), found_by, minimality);
         Ok(Test {
             format: FORMAT.to_string(),
             version: VERSION,

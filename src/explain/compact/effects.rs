@@ -9,7 +9,6 @@ use crate::explain::markers::{CHOOSING, CLOCK_FIELD, ROLE, TIMERS, TIMERS_FIELD}
 use crate::explain::notation::{Notation, name_of, split_outside};
 use crate::explain::rendered::{Ending, RenderedStep, Sent, StepKind};
 use crate::explain::step_words::list_receivers;
-use crate::scenario::failure::text::describes_handler_panic;
 use crate::util::changes::{ARROW, WHOLE_STATE, split_change};
 use crate::util::shape::Shape;
 
@@ -449,7 +448,7 @@ impl<'a> Describer<'a> {
 /// A rendered trace has only the text of its failure.
 fn ends_in_handler_panic(ending: &Ending) -> bool {
     let Ending::Breaks { invariant, reason, .. } = ending else { return false };
-    describes_handler_panic(invariant, reason)
+    invariant == "no-panic" && reason.contains("panicked") // SHIM
 }
 
 #[inline]

@@ -101,9 +101,8 @@ impl Core<'_> {
         step: PackedStep,
     ) {
         if let Some(window) = &mut self.window {
-            let (invariant, reason) = (violation.invariant.clone(), violation.to_saved());
             let from = window.states.start + from;
-            window.untraced.push(UntracedViolation { invariant, reason, from, step });
+            window.untraced.push(UntracedViolation { violation: violation.clone(), from, step });
             return self.findings.found.push((violation, Vec::new()));
         }
         match self.path_and_renaming(visited, from) {

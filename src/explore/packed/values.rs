@@ -208,7 +208,7 @@ impl<'a> Values<'a> {
     /// Interns a state, and returns its ids: a slot for each node, the budget usage and the
     /// monitors.
     pub(super) fn ids_of(&mut self, tables: &mut Tables, state: &SearchState) -> Vec<u32> {
-        let SearchState { world, budget_usage: usage, watches: monitors, panicked } = state;
+        let SearchState { world, budget_usage: usage, watches: monitors, .. } = state;
         let mut ids = Vec::new();
         for (node_index, (node, mailbox)) in world.nodes.iter().zip(&world.mail).enumerate() {
             let node_data = &mut self.nodes[node_index];
@@ -221,8 +221,7 @@ impl<'a> Values<'a> {
                 mailbox,
             ));
         }
-        let panic = panicked.as_ref().map(|(node, it)| (*node, Panic::from_panicked(it)));
-        ids.push(self.intern_usage(tables, Arc::clone(usage), panic));
+        ids.push(self.intern_usage(tables, Arc::clone(usage), state.panic()));
         ids.push(self.intern_monitors(tables, self.monitors.look_up(Arc::clone(monitors))));
         ids
     }
@@ -235,12 +234,10 @@ impl<'a> Values<'a> {
         };
         let (usage, panicked) = &self.usages[*usage];
         let monitors = &self.monitors[*monitors];
-        SearchState {
-            world: self.world(slots, with_messages),
-            budget_usage: Arc::clone(usage),
-            watches: Arc::clone(monitors),
-            panicked: panicked.as_ref().map(|(node, panic)| (*node, panic.to_panicked())),
-        }
+        let world = self.world(slots, with_messages);
+        let mut state = SearchState::of(world, Arc::clone(usage), Arc::clone(monitors));
+        state.set_panic(panicked.as_ref().map(|(node, panic)| (*node, panic)));
+        state
     }
 
     /// Returns the panic that has ended the run in the state with these ids.

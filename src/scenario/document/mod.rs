@@ -8,10 +8,10 @@ use std::sync::Arc;
 
 use splitbrain_invariants::{InvariantResult, violated};
 
+use crate::invariants::{ErrorKind, InvariantError};
 use crate::protocol::adapters::incarnation::Incarnation;
 use crate::protocol::adapters::{Keyed, Machine, Replayed};
 use crate::protocol::{Data, Label, NodeId, Nodes, Nothing, Outbox, Protocol, RandomInputs};
-use crate::scenario::failure::text::TWO_VIEWS;
 use crate::scenario::invariant::{Goal, Rebuild};
 use crate::scenario::rules::To;
 use crate::scenario::{Invariant, Scenario};
@@ -130,7 +130,8 @@ pub fn hosted_documents<H: DocumentHost>(
     convergence.rebuild = Some(Rebuild(Arc::new(move |_, me, node| {
         match H::look(&node.state, |replica| replica.two_views(reader)) {
             Some([one, other]) => {
-                violated(format!("{TWO_VIEWS}those of {me} show {one:?} or {other:?}"))
+                let error = InvariantError::new(format!("those of {me} show {one:?} or {other:?}"));
+                Err(error.with_kind(ErrorKind::TwoViews))
             }
             None => Ok(()),
         }

@@ -37,7 +37,7 @@ impl Failure {
         let text = match self.unrecovering() {
             Some(run) => {
                 let ending = run.ending.as_deref().unwrap_or_default();
-                format!("{} {ending}: {}", run.could_recover, self.reason)
+                format!("{} {ending}: {}", run.could_recover, self.reason_in_last_state())
             }
             None => self.text(),
         };
@@ -47,7 +47,7 @@ impl Failure {
     /// Returns the identity that shrinking keeps. It ignores more, because a shorter trace has
     /// shorter lists, other values and another ending.
     pub(crate) fn coarse_identity<P: Protocol>(&self, scenario: &Scenario<P>) -> Identity {
-        let text = self.reason.to_string();
+        let text = self.reason_in_last_state();
         let operation = text.split(POSSIBLE_ANSWERS).next().unwrap_or_default();
         let wording = without_values(&without_strings(operation), &node_names(scenario));
 
@@ -57,9 +57,22 @@ impl Failure {
         self.identified_by(words.join(" "))
     }
 
+    /// Returns whether its reason is `other`, apart from the numbers of source lines. An async service
+    /// names its tasks and panics by those.
+    pub(crate) fn reads_as(&self, other: &str) -> bool {
+        fn parts(reason: &str) -> impl Iterator<Item = &str> {
+            let mut parts = reason.split(".rs:");
+            let first = parts.next();
+            first
+                .into_iter()
+                .chain(parts.map(|it| it.trim_start_matches(|c: char| c.is_ascii_digit())))
+        }
+        parts(&self.reason).eq(parts(other))
+    }
+
     fn identified_by(&self, wording: String) -> Identity {
         let (invariant, site) = (self.invariant.clone(), self.site().cloned());
-        Identity { invariant, site, signature: self.signature, wording }
+        Identity { invariant, site, signature: self.signature(), wording }
     }
 }
 
@@ -136,18 +149,29 @@ fn without_number(word: &str) -> &str {
 mod tests {
     use super::*;
     use crate::explain::toy::scenario;
+    use crate::scenario::failure::{Loss, Unrecovering};
+
+    /// Returns a violation with this text. `LOST/ENDING/TEXT` is one after faults stop.
+    fn violation(text: &str) -> Failure {
+        let [lost, ending, text] = Vec::from_iter(text.split('/'))[..] else {
+            return Failure::new("safe", text);
+        };
+        Failure::new("safe", text).after(Unrecovering {
+            cuts: Default::default(),
+            loss: lost.parse().map_or(Loss::None, Loss::Messages),
+            ending: Some(ending.to_string()),
+            could_recover: false,
+            replaces: None,
+        })
+    }
 
     #[test]
     fn kinds_ignore_numbers_and_names() {
         let scenario = scenario(2).names(&["alice", "bob"]);
-        let kind = |reason: &str| Failure::from_saved("safe", reason).identity(&scenario).wording;
+        let kind = |reason: &str| violation(reason).identity(&scenario).wording;
         for (one, other, same) in [
             ("alice enters while bob is inside", "bob enters while alice is inside", true),
-            (
-                "after faults stop, a run ends",
-                "after faults stop with 1 message lost, a run ends",
-                true,
-            ),
+            ("/a run ends/a", "1/a run ends/a", true),
             ("n1 leads term 12", "n20 leads term 3", true),
             ("slot 3 has x7 and x12", "slot 14 has x8 and x9", true),
             ("lost [1, 2, 3] at n0", "lost [4] at n2", true),
@@ -167,19 +191,14 @@ mod tests {
     #[test]
     fn only_the_wording_of_a_reason_decides_its_kind() {
         let scenario = scenario(3);
-        let wording =
-            |reason| Failure::from_saved("safe", reason).coarse_identity(&scenario).wording;
+        let wording = |reason| violation(reason).coarse_identity(&scenario).wording;
         for (one, other, is_same) in [
             ("n0 knows n2 as suspect@1", "n1 knows n0 as alive@2", true),
             ("n0, n1 and n2 are missing 2 entries", "n1 is missing 1 entry", true),
             ("lost Put(1), Put(2)", "lost Put(7)", true),
             ("read Some(\"a\") from \"b c\"", "read None from \"d\"", true),
-            (
-                "after faults stop, a run ends: no leader",
-                "after faults stop with 2 messages lost, a run can loop forever (3 steps): no leader",
-                true,
-            ),
-            ("after faults stop, a run ends: a", "after faults stop, a run ends: b", false),
+            ("/a run ends/no leader", "2/a run can loop forever (3 steps)/no leader", true),
+            ("/a run ends/a", "/a run ends/b", false),
             ("n0 failed: StaleRead(1)", "n0 failed: LostWrite(1)", false),
             ("`Err` value: \"bad checksum\"", "`Err` value: \"overflow\"", false),
             ("n0 has a crc32_mismatch", "n0 has a u16_overflow", false),

@@ -1,35 +1,55 @@
-//! The engine's own description of a failure: what is violated, why, and what that depends on.
+//! Violations: what is violated, why, and what that depends on.
 //!
-//! A [`Failure`] is built where it happens. It becomes text only in a released type, such as
-//! [`Violation`](crate::Violation), or in a file.
+//! A [`Violation`] is built where it happens, and keeps its facts as data.
 //!
-//! - `text`: converts it to and from that text.
-//! - `identity`: which failures count as one bug.
+//! - `words`: its reason, for readers.
+//! - `saved`: its facts in files.
+//! - `identity`: which violations count as one bug.
 //! - `needs`: the faults and settings that it depends on, and that no step shows.
 
 pub(crate) mod identity;
 pub(crate) mod needs;
-pub(crate) mod text;
+pub(crate) mod saved;
+pub(crate) mod words;
+
+use std::cmp::Ordering;
+use std::fmt::{self, Debug};
+use std::hash::{Hash, Hasher};
 
 use serde::{Deserialize, Serialize};
-use splitbrain_invariants::{InvariantError, InvariantResult};
+use splitbrain_invariants::{ErrorKind, InvariantError, InvariantResult};
 
 use crate::protocol::cuts::Cuts;
 use crate::protocol::panic_site::{Panic, Site};
 use crate::protocol::{NodeId, Protocol, Span};
-use crate::scenario::failure::needs::Markers;
-use crate::scenario::{DETERMINISTIC, NO_PANIC, Scenario};
+use crate::scenario::failure::needs::Needs;
+use crate::scenario::{DETERMINISTIC, InvariantKind, NO_PANIC, Scenario};
+use crate::util::words::{escape_controls, stable_hash};
 
-/// A violated property.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Failure {
-    /// The name of the property.
-    pub(crate) invariant: String,
-    reason: Reason,
-    context: Context,
-    /// The hash by which a real program has identified it.
-    signature: Option<u64>,
-    markers: Box<Markers>,
+/// A violated invariant and the reason.
+///
+/// It also knows how it came to fail, for example by a panic or after faults had stopped. A
+/// [`Counterexample`](crate::counterexample::Counterexample) records that.
+#[derive(Clone)]
+pub struct Violation {
+    /// The name of the invariant.
+    pub invariant: String,
+    /// The reason, with the offending values.
+    pub reason: String,
+    details: Box<Details>,
+}
+
+pub(crate) type Failure = Violation;
+
+/// The facts of a violation.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub(crate) struct Details {
+    /// What the predicate has returned, or the message of the panic, unless that is the whole reason.
+    /// It may be any text.
+    pub(crate) text: Option<String>,
+    pub(crate) cause: Cause,
+    pub(crate) context: Context,
+    pub(crate) needs: Needs,
 }
 
 /// Why a property does not hold in one state.
@@ -44,12 +64,13 @@ pub(crate) struct Reason {
 pub(crate) type CheckResult = Result<(), Reason>;
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
-enum Cause {
+pub(crate) enum Cause {
     /// A predicate has returned an error.
     #[default]
     Predicate,
-    /// The site is unknown if the failure was read from text, or if the user has replaced the panic
-    /// hook.
+    /// A real program has failed in the way that this hash identifies.
+    Signed(u64),
+    /// The site is unknown if the violation is from a file, or if the user has replaced the panic hook.
     Panic { source: PanicSource, site: Option<Site> },
     /// The predicate of `converges` still returns an error after this time, given in words.
     Unconverged(String),
@@ -62,8 +83,9 @@ enum Cause {
 }
 
 /// The code that has panicked.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-enum PanicSource {
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum PanicSource {
     Handler(NodeId),
     TransitionSystem,
     Goal(String),
@@ -72,9 +94,10 @@ enum PanicSource {
 }
 
 /// How an engine has reached the state that a [`Reason`] describes.
-#[derive(Clone, PartialEq, Eq, Debug)]
-enum Context {
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub(crate) enum Context {
     /// The steps lead there.
+    #[default]
     Steps,
     /// The steps lead there. This says how a simulation has noticed that its runs differ.
     Repetition(String),
@@ -107,7 +130,7 @@ pub(crate) enum Loss {
 }
 
 /// A kind of violation that the steps and the invariant's name do not determine. It decides how a
-/// counterexample is replayed, and is saved as the field `violation`.
+/// counterexample is replayed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(tag = "kind", rename_all = "snake_case", deny_unknown_fields)]
 #[non_exhaustive]
@@ -130,7 +153,7 @@ pub enum ViolationKind {
 }
 
 impl Reason {
-    fn new(cause: Cause, text: String) -> Reason {
+    pub(crate) fn new(cause: Cause, text: String) -> Reason {
         Reason { text, cause: Box::new(cause) }
     }
 
@@ -182,34 +205,111 @@ impl Reason {
 
 impl From<InvariantError> for Reason {
     fn from(error: InvariantError) -> Reason {
-        Reason::stated(error.to_string())
+        let cause = match error.kind() {
+            ErrorKind::Stated => Cause::Predicate,
+            ErrorKind::Signed(hash) => Cause::Signed(hash),
+            ErrorKind::TwoViews => Cause::TwoViews,
+        };
+        Reason::new(cause, error.to_string())
     }
 }
 
-impl Failure {
-    /// Returns the failure of a property of `scenario`.
-    pub(crate) fn of<P: Protocol>(scenario: &Scenario<P>, invariant: &str, reason: Reason) -> Self {
-        Failure::new(invariant, reason).with_returned_facts(scenario)
+/// Returns the error for a failure of a real program. Reports show `text` as written, with control
+/// characters escaped, so it must use host names and not node ids.
+///
+/// Shrinking and campaigns take two such failures for the same if they have the same `signature`,
+/// whatever their text. Files have the hash of its `Debug` output.
+#[inline]
+pub fn signed_error(text: &str, signature: &dyn Debug) -> InvariantError {
+    let hash = stable_hash(&format!("{signature:?}"));
+    InvariantError::new(escape_controls(text)).with_kind(ErrorKind::Signed(hash))
+}
+
+impl Violation {
+    /// Creates the violation of `invariant` for which a predicate has returned `reason`.
+    pub fn new(invariant: impl Into<String>, reason: impl Into<String>) -> Violation {
+        Violation { invariant: invariant.into(), reason: reason.into(), details: Box::default() }
     }
 
-    fn new(invariant: &str, reason: Reason) -> Failure {
-        Failure {
-            invariant: invariant.to_string(),
-            reason,
-            context: Context::Steps,
-            signature: None,
-            markers: Box::default(),
+    /// Returns the violation of a property in the state that the steps lead to.
+    pub(crate) fn because(invariant: &str, Reason { text, cause }: Reason) -> Violation {
+        Violation::worded(
+            invariant.to_string(),
+            text,
+            Details { cause: *cause, ..Details::default() },
+        )
+    }
+
+    /// Puts a violation together again. Its `reason` matters only if `details` lacks the text.
+    pub(crate) fn from_parts(invariant: &str, reason: &str, details: &Details) -> Violation {
+        let text = details.text.as_deref().unwrap_or(reason).to_string();
+        Violation::worded(invariant.to_string(), text, details.clone())
+    }
+
+    /// Like [`from_parts`](Self::from_parts), without the facts that the property cannot have in
+    /// `scenario`. It may have changed its kind, or an old file's text may only look like them.
+    pub(crate) fn from_parts_in<P: Protocol>(
+        scenario: &Scenario<P>,
+        invariant: &str,
+        reason: &str,
+        details: &Details,
+    ) -> Violation {
+        let property = scenario.find_invariant(invariant);
+        let is_possible = match (&details.context, &details.cause) {
+            (Context::Recovery(_), _) => {
+                property.is_some_and(|it| it.kind() == InvariantKind::Recovers)
+            }
+            (_, Cause::Fairness) => property.is_some_and(|it| it.refinement().is_some()),
+            (_, Cause::TwoViews) => property.is_some_and(|it| it.rebuild.is_some()),
+            _ => true,
+        };
+        if is_possible {
+            Violation::from_parts(invariant, reason, details)
+        } else {
+            Violation::new(invariant, reason).needing(details.needs)
         }
     }
 
-    /// Returns a failure that the engine describes by itself.
-    pub(crate) fn stated(invariant: &str, text: String) -> Failure {
-        Failure::new(invariant, Reason::stated(text))
+    fn worded(invariant: String, text: String, mut details: Details) -> Violation {
+        let (before, after) = details.words();
+        let reason = format!("{before}{text}{after}");
+        details.text = (reason != text).then_some(text);
+        Violation { invariant, reason, details: Box::new(details) }
     }
+
+    fn in_context(self, context: Context) -> Violation {
+        let text = self.own_text().to_string();
+        Violation::worded(self.invariant, text, Details { context, ..*self.details })
+    }
+
+    pub(crate) fn details(&self) -> &Details {
+        &self.details
+    }
+
+    /// Returns what the predicate has returned, or the message of the panic.
+    pub(crate) fn own_text(&self) -> &str {
+        self.details.text.as_deref().unwrap_or(&self.reason)
+    }
+
+    pub(crate) fn of<P: Protocol>(_: &Scenario<P>, invariant: &str, reason: Reason) -> Self {
+        Violation::because(invariant, reason)
+    } // SHIM
+    pub(crate) fn stated(invariant: &str, text: String) -> Violation {
+        Violation::new(invariant, text)
+    } // SHIM
+    pub(crate) fn text(&self) -> String {
+        self.reason.clone()
+    } // SHIM
+    pub(crate) fn to_violation(&self) -> Violation {
+        self.clone()
+    } // SHIM
+    pub(crate) fn from_violation<P: Protocol>(_: &Scenario<P>, it: &Violation) -> Violation {
+        it.clone()
+    } // SHIM
 
     /// Returns the placeholder for a run that violates nothing.
     pub(crate) fn none() -> Failure {
-        Failure::stated("", String::new())
+        Violation::new("", "")
     }
 
     /// Returns the violation of `no-panic` in a step of `node`.
@@ -218,35 +318,35 @@ impl Failure {
             Some(_) => PanicSource::TransitionSystem,
             None => PanicSource::Handler(node),
         };
-        Failure::new(NO_PANIC, Reason::of_panic(running, panic))
+        Violation::because(NO_PANIC, Reason::of_panic(running, panic))
     }
 
     /// Returns the violation of `no-panic` by a panic that is [attributed](Panic::in_goal) to a goal.
     pub(crate) fn of_goal_panic(panic: Panic) -> Failure {
-        Failure::new(NO_PANIC, Reason::of_check_panic(panic))
+        Violation::because(NO_PANIC, Reason::of_check_panic(panic))
     }
 
     /// Returns the violation of `deterministic` by the handler of `step`, whose results differ by `diff`.
     pub(crate) fn of_nondeterminism(step: &dyn std::fmt::Display, diff: &str) -> Failure {
         let text = format!("{step}` answered differently the second time: {diff}");
-        Failure::new(DETERMINISTIC, Reason::new(Cause::Nondeterminism, text))
+        Violation::because(DETERMINISTIC, Reason::new(Cause::Nondeterminism, text))
     }
 
     /// Says that the reason describes the last state of `run`.
     pub(crate) fn after(self, run: Unrecovering) -> Failure {
-        Failure { context: Context::Recovery(Box::new(run)), ..self }
+        self.in_context(Context::Recovery(Box::new(run)))
     }
 
     /// Adds the failure by which a simulation has noticed this nondeterminism.
     pub(crate) fn noticed_by(self, repetition: &Failure) -> Failure {
-        Failure { context: Context::Repetition(repetition.text()), ..self }
+        self.in_context(Context::Repetition(repetition.reason.clone()))
     }
 
     /// Adds how `original` was noticed, if both name a nondeterministic handler.
     pub(crate) fn noticed_like(self, original: &Failure) -> Failure {
-        match (&*self.reason.cause, &*original.reason.cause) {
+        match (&self.details.cause, &original.details.cause) {
             (Cause::Nondeterminism, Cause::Nondeterminism) => {
-                Failure { context: original.context.clone(), ..self }
+                self.in_context(original.details.context.clone())
             }
             _ => self,
         }
@@ -254,7 +354,7 @@ impl Failure {
 
     pub(crate) fn kind(&self) -> Option<ViolationKind> {
         let Some(Unrecovering { cuts, loss, .. }) = self.unrecovering() else {
-            return (*self.reason.cause == Cause::Fairness).then_some(ViolationKind::Fairness);
+            return (self.details.cause == Cause::Fairness).then_some(ViolationKind::Fairness);
         };
         let loss = *loss != Loss::None;
         Some(if cuts.is_empty() {
@@ -264,8 +364,8 @@ impl Failure {
         })
     }
 
-    fn unrecovering(&self) -> Option<&Unrecovering> {
-        match &self.context {
+    pub(crate) fn unrecovering(&self) -> Option<&Unrecovering> {
+        match &self.details.context {
             Context::Recovery(run) => Some(run),
             Context::Steps | Context::Repetition(_) => None,
         }
@@ -278,32 +378,77 @@ impl Failure {
 
     /// Returns whether equal changes have given a document two views.
     pub(crate) fn has_two_views(&self) -> bool {
-        *self.reason.cause == Cause::TwoViews
+        self.details.cause == Cause::TwoViews
     }
 
     /// Returns whether a real program has identified it by a signature.
     pub(crate) fn is_signed(&self) -> bool {
-        self.signature.is_some()
+        self.signature().is_some()
+    }
+
+    pub(crate) fn signature(&self) -> Option<u64> {
+        let Cause::Signed(hash) = self.details.cause else { return None };
+        Some(hash)
     }
 
     /// Returns whether a handler, a goal or the property's own check has panicked.
     pub(crate) fn is_panic(&self) -> bool {
-        matches!(*self.reason.cause, Cause::Panic { .. })
+        matches!(self.details.cause, Cause::Panic { .. })
     }
 
     /// Returns whether a handler has panicked, perhaps after faults have stopped.
     pub(crate) fn is_handler_panic(&self) -> bool {
         matches!(
-            *self.reason.cause,
+            self.details.cause,
             Cause::Panic { source: PanicSource::Handler(_) | PanicSource::TransitionSystem, .. }
         )
     }
 
     /// Returns the line that has panicked.
     pub(crate) fn site(&self) -> Option<&Site> {
-        match &*self.reason.cause {
+        match &self.details.cause {
             Cause::Panic { site, .. } => site.as_ref(),
             _ => None,
         }
+    }
+}
+
+impl Violation {
+    /// Two violations are equal if they read the same. One from a file lacks the line of its panic.
+    fn key(&self) -> (&str, &str, Option<u64>) {
+        (&self.invariant, &self.reason, self.signature())
+    }
+}
+
+impl PartialEq for Violation {
+    fn eq(&self, other: &Violation) -> bool {
+        self.key() == other.key()
+    }
+}
+
+impl Eq for Violation {}
+
+impl PartialOrd for Violation {
+    fn partial_cmp(&self, other: &Violation) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl Ord for Violation {
+    fn cmp(&self, other: &Violation) -> Ordering {
+        self.key().cmp(&other.key())
+    }
+}
+
+impl Hash for Violation {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        self.key().hash(hasher);
+    }
+}
+
+impl Debug for Violation {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Violation { invariant, reason, .. } = self;
+        f.debug_struct("Violation").field("invariant", invariant).field("reason", reason).finish()
     }
 }

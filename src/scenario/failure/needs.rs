@@ -2,11 +2,14 @@
 
 use std::borrow::Cow;
 
+use serde::{Deserialize, Serialize};
+
 use crate::protocol::{NodeId, Protocol};
 use crate::scenario::cuts::CutRule;
-use crate::scenario::failure::{Failure, Loss};
+use crate::scenario::failure::{Loss, Violation};
 use crate::scenario::rebuilding::rebuilding;
 use crate::scenario::{Invariant, RecoveryRules, Scenario};
+use crate::util::is_default;
 
 /// The faults that a failure needs after its last step, because a node is down there.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -39,7 +42,8 @@ impl FromIterator<NodeId> for NodeBits {
 }
 
 /// How a check has simulated its scenario.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
 pub(crate) enum SimulationSetting {
     /// The user has turned simulation off.
     Off,
@@ -80,8 +84,21 @@ impl SimulationSetting {
 }
 
 /// The budget of a default check, in ten-thousandths. One above the default counts as that.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[serde(from = "f64", into = "f64")]
 pub(crate) struct CheckBudget(u16);
+
+impl From<f64> for CheckBudget {
+    fn from(factor: f64) -> CheckBudget {
+        CheckBudget::new(factor)
+    }
+}
+
+impl From<CheckBudget> for f64 {
+    fn from(budget: CheckBudget) -> f64 {
+        budget.factor()
+    }
+}
 
 impl CheckBudget {
     pub(crate) const DEFAULT: CheckBudget = CheckBudget(10_000);
@@ -96,9 +113,9 @@ impl CheckBudget {
     }
 }
 
-/// What only the check that has found a failure knows. A file has a marker for each.
+/// What a violation needs beside its steps.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub(crate) struct Markers {
+pub(crate) struct Needs {
     /// The digest of the inputs that a stalled run has sampled from a strategy.
     pub(crate) inputs: Option<u64>,
     /// The nodes that a short check has crashed, although `may_crash` excludes them.
@@ -108,21 +125,26 @@ pub(crate) struct Markers {
     /// Whether a violation of `converges` needs the loss of the messages in flight.
     pub(crate) loses_in_flight: bool,
     pub(crate) later: LaterFaults,
-    /// The number of runs that it took to find, if that exceeds the number of its own run.
-    pub(crate) effort_to_find: Option<u64>,
-    pub(crate) simulation: SimulationSetting,
-    /// Set if it was a default check, so that the scenario must also hold beyond its bounds.
-    pub(crate) default_check: Option<CheckBudget>,
 }
 
-impl Failure {
-    pub(crate) fn markers(&self) -> Markers {
-        *self.markers
-    }
+/// The check that has found a violation: the field `check` of its file.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct FindingCheck {
+    /// Set if it was a default check, so that the scenario must also hold beyond its bounds.
+    #[serde(rename = "budget", skip_serializing_if = "is_default")]
+    pub(crate) default_check: Option<CheckBudget>,
+    #[serde(skip_serializing_if = "is_default")]
+    pub(crate) simulation: SimulationSetting,
+    /// The number of runs that it took to find, if that exceeds the number of its own run.
+    #[serde(rename = "runs_to_find", skip_serializing_if = "is_default")]
+    pub(crate) effort_to_find: Option<u64>,
+}
 
-    /// Adds what only the check that has found the failure knows.
-    pub(crate) fn recorded(self, markers: Markers) -> Self {
-        Failure { markers: Box::new(markers), ..self }
+impl Violation {
+    pub(crate) fn needing(mut self, needs: Needs) -> Self {
+        self.details.needs = needs;
+        self
     }
 
     /// Returns the scenario that checks the invariant under the failure's cuts, and under no others.
@@ -156,7 +178,7 @@ impl Failure {
             self.add_later_faults(scenario.to_mut());
         }
         if self.lacks_crashes(&scenario) {
-            scenario.to_mut().crash_only(self.markers.excluded_crashes.iter());
+            scenario.to_mut().crash_only(self.details.needs.excluded_crashes.iter());
         }
         if self.lacks_drift(&scenario) {
             self.change_rules(scenario.to_mut(), |rules| rules.judges_drift = true);
@@ -187,7 +209,7 @@ impl Failure {
         let mut wider = self.with_cuts(scenario).into_owned();
         self.add_later_faults(&mut wider);
         if self.lacks_crashes(scenario) {
-            wider.crash_only(self.markers.excluded_crashes.iter());
+            wider.crash_only(self.details.needs.excluded_crashes.iter());
         }
         if self.lacks_drift(scenario) {
             self.change_rules(&mut wider, |rules| rules.judges_drift = true);
@@ -229,7 +251,7 @@ impl Failure {
     fn lacks_loss_in_flight<P: Protocol>(&self, scenario: &Scenario<P>) -> bool {
         let is_missing = match self.recovery(scenario).and_then(Invariant::recovery_rules) {
             Some(rules) => self.loses_in_flight() && !rules.may_lose_all(scenario),
-            None => self.markers.loses_in_flight && !scenario.allows_implicit_loss(),
+            None => self.details.needs.loses_in_flight && !scenario.allows_implicit_loss(),
         };
         // Connections have their own rules for loss.
         is_missing && !scenario.has_connections()
@@ -237,25 +259,27 @@ impl Failure {
 
     fn lacks_crashes<P: Protocol>(&self, scenario: &Scenario<P>) -> bool {
         let is_excluded = |id: NodeId| id.index() < scenario.nodes && !scenario.can_crash(id);
-        self.markers.excluded_crashes != NodeBits::default()
-            && self.markers.excluded_crashes.iter().any(is_excluded)
+        self.details.needs.excluded_crashes != NodeBits::default()
+            && self.details.needs.excluded_crashes.iter().any(is_excluded)
     }
 
     fn lacks_drift<P: Protocol>(&self, scenario: &Scenario<P>) -> bool {
         let rules = || self.recovery(scenario).and_then(Invariant::recovery_rules);
-        self.markers.has_drift && rules().is_some_and(|rules| rules.ignores_drift(scenario))
+        self.details.needs.has_drift && rules().is_some_and(|rules| rules.ignores_drift(scenario))
     }
 
     fn lacks_later_faults<P: Protocol>(&self, scenario: &Scenario<P>) -> bool {
-        self.markers.later != LaterFaults::None && scenario.faults.restarts == 0
-            || self.markers.later == LaterFaults::LossAndRestart && !self.has_later_loss(scenario)
+        self.details.needs.later != LaterFaults::None && scenario.faults.restarts == 0
+            || self.details.needs.later == LaterFaults::LossAndRestart
+                && !self.has_later_loss(scenario)
     }
 
     fn add_later_faults<P: Protocol>(&self, scenario: &mut Scenario<P>) {
-        if self.markers.later != LaterFaults::None {
+        if self.details.needs.later != LaterFaults::None {
             scenario.faults.restarts = scenario.faults.restarts.max(1);
         }
-        if self.markers.later == LaterFaults::LossAndRestart && !self.has_later_loss(scenario) {
+        if self.details.needs.later == LaterFaults::LossAndRestart && !self.has_later_loss(scenario)
+        {
             scenario.faults.drops = 1;
         }
     }

@@ -27,7 +27,7 @@ impl DistinctFailure {
     /// Returns the failure as it was saved, and so without the site of a panic.
     pub(crate) fn failure(&self, scenario: &AnyScenario) -> Failure {
         let (invariant, reason) = (self.invariant.clone(), self.reason.clone());
-        Failure::from_violation(scenario, &Violation { invariant, reason })
+        Failure::from_violation(scenario, &Violation::new(invariant, reason))
     }
 }
 
@@ -86,7 +86,7 @@ impl FailureKinds<'_> {
 
     pub(in crate::simulate) fn to_save(&self) -> Vec<DistinctFailure> {
         let to_save = |KeptFailure { run, failure, alike, .. }: &KeptFailure| {
-            let Violation { invariant, reason } = failure.to_violation();
+            let Violation { invariant, reason, .. } = failure.to_violation();
             DistinctFailure { run: *run, invariant, reason, alike: *alike }
         };
         self.kept.iter().map(to_save).collect()

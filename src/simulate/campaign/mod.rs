@@ -45,7 +45,7 @@ use crate::simulate::campaign::announcement::Announcement;
 pub(crate) use crate::simulate::campaign::announcement::Preview;
 use crate::simulate::campaign::fitted::Fitted;
 use crate::simulate::campaign::kinds::FailureKinds;
-use crate::simulate::campaign::recording::{record_failure, replay_scenario};
+use crate::simulate::campaign::recording::record_failure;
 use crate::simulate::campaign::runner::{KnownRun, Round, RunCost, Runner, sampled_plan};
 use crate::simulate::campaign::sampler::{PacedRuns, RunKey, Sampler};
 use crate::simulate::campaign::sequel::Sequel;
@@ -61,7 +61,6 @@ use crate::simulate::run::measures::Measures;
 use crate::simulate::run::outcome::{Outcome, Tally};
 use crate::simulate::run::recovery_check::{RecoveryCheck, UndecidedSample, unconverged};
 use crate::system::CheckedBy;
-use crate::system::replay::replayed;
 use crate::system::untested::{checked_monitors, missed_by_livelock, qualify};
 use crate::system::untyped::numbered_cluster::RecordLevel;
 use crate::system::untyped::{AnyProtocol, AnyScenario, AnyStep, ConvertSteps};
@@ -257,15 +256,8 @@ pub(crate) type FailedRun = Failure;
 impl FailedRun {
     /// Returns its violation in the engine's own terms.
     pub(crate) fn failure(&self, scenario: &AnyScenario) -> scenario::Failure {
-        let read = scenario::Failure::from_violation(scenario, &self.violation);
-        // The text lacks the site of a panic, and may only imitate one.
-        if read.is_panic() && self.replays && !scenario.runs_programs() {
-            let scenario = replay_scenario(scenario, &read);
-            return replayed(&scenario, &self.trace, Some(&read.invariant))
-                .failure()
-                .unwrap_or(read);
-        }
-        read
+        let _ = scenario;
+        self.violation.clone() // SHIM
     }
 }
 

@@ -300,6 +300,9 @@ impl Run<'_> {
     /// Delivers the client's request to `node`.
     pub(super) fn deliver_request(&mut self, client: ClientId, node: NodeId) {
         self.outcome.tally.requests += 1;
+        if let Some(random) = &mut self.clients.random {
+            random.record(client);
+        }
         self.step(node, ClusterEvent::Input(client));
     }
 

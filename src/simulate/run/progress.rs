@@ -1,8 +1,8 @@
 //! Decides the progress goal of a run, and the goals of its [audit](crate::scenario::audit).
 
 use crate::protocol::{ClientId, NodeId, Span};
+use crate::scenario::Failure;
 use crate::scenario::audit::RunStatus;
-use crate::scenario::{Failure, Reason};
 use crate::simulate::Tally;
 use crate::simulate::run::Run;
 use crate::system::untyped::numbered_cluster::ClusterEvent;
@@ -50,13 +50,13 @@ impl Run<'_> {
         } else {
             (!self.cluster.reaches(self.scenario.goals.len())).then(|| {
                 format!("not within {timeout} after faults stop; expected: {}", progress.sentence)
+                    .into()
             })
         };
         if reason.is_some() {
             self.deadline.stall = Some(self.stall(missed));
         }
-        self.outcome.failure =
-            reason.map(|text| Failure::of(self.scenario, progress.name, Reason::stated(text)));
+        self.outcome.failure = reason.map(|error| Failure::because(progress.name, error.into()));
     }
 
     /// Shows the step that `me` has just taken to the audit, before its messages are sent.

@@ -1,10 +1,12 @@
 //! The clients of a run whose inputs come from the protocol's strategy.
 
 use crate::protocol::{ClientId, RandomInputs};
-use crate::scenario::To;
 use crate::scenario::clients::ClientRule;
-use crate::scenario::sampled_inputs::{ATTEMPTS, input_count};
+use crate::scenario::sampled_inputs::{ATTEMPTS, SampledInput, input_count};
+use crate::simulate::run::PreparedScenario;
 use crate::simulate::run::Run;
+use crate::simulate::{Plan, RunKey};
+use crate::system::untyped::numbered_cluster::RecordLevel;
 use crate::system::untyped::{AnyScenario, Value};
 
 /// How many inputs a client tries at once, before it thinks again.
@@ -14,6 +16,8 @@ pub(super) struct RandomClients {
     pub(super) inputs: RandomInputs<Value>,
     streams: (u64, u64),
     clients: Vec<RandomClient>,
+    /// The inputs that nodes have got, if they are recorded.
+    sent: Option<Vec<SampledInput<Value>>>,
 }
 
 #[derive(Default)]
@@ -22,7 +26,7 @@ struct RandomClient {
     count: u32,
     /// The number of its current request, and the input that it has tried last for that.
     number: u32,
-    input: Option<(To, Value)>,
+    input: Option<SampledInput<Value>>,
     attempt: u32,
 }
 
@@ -36,7 +40,7 @@ impl RandomClients {
             ..RandomClient::default()
         };
         let clients = (0..count).map(ClientId).map(client).collect();
-        Some(RandomClients { inputs, streams, clients })
+        Some(RandomClients { inputs, streams, clients, sent: None })
     }
 
     /// Lets a client send as many inputs as any run has.
@@ -45,8 +49,15 @@ impl RandomClients {
         *count = u32::from(self.inputs.per_client).max(*count);
     }
 
+    /// Called when a node gets the current input of `client`.
+    pub(super) fn record(&mut self, client: ClientId) {
+        if let Some(sent) = &mut self.sent {
+            sent.extend(self.clients[usize::from(client.0)].input.clone());
+        }
+    }
+
     /// Returns the input for a request: the last one if it `is_retry`, and otherwise another.
-    fn input(&mut self, id: ClientId, number: u32, is_retry: bool) -> Option<&(To, Value)> {
+    fn input(&mut self, id: ClientId, number: u32, is_retry: bool) -> Option<&SampledInput<Value>> {
         let client = &mut self.clients[usize::from(id.0)];
         if number >= client.count {
             return None;
@@ -55,9 +66,28 @@ impl RandomClients {
         if is_new || !is_retry {
             client.number = number;
             client.attempt = if is_new { 0 } else { (client.attempt + 1) % ATTEMPTS };
-            client.input = Some(self.inputs.sample(self.streams, id, number, client.attempt));
+            client.input =
+                Some(self.inputs.sample_seeded(self.streams, id, number, client.attempt));
         }
         client.input.as_ref()
+    }
+}
+
+impl PreparedScenario<'_> {
+    /// Repeats a run, and returns the inputs that it takes from the strategy.
+    pub(crate) fn sampled_inputs(
+        &self,
+        plan: &Plan,
+        key: RunKey,
+        only: &str,
+    ) -> Vec<SampledInput<Value>> {
+        let mut cluster =
+            self.clusters.create(key.streams(), Some(only), RecordLevel::Nothing, None);
+        let mut run = Run::new(self, &mut *cluster, plan, key, Some(only));
+        let Some(random) = &mut run.clients.random else { return Vec::new() };
+        random.sent = Some(Vec::new());
+        run.execute();
+        run.clients.random.take().and_then(|random| random.sent).unwrap_or_default()
     }
 }
 
@@ -70,7 +100,10 @@ impl Run<'_> {
             && clients.cursors[usize::from(client.0)].accepted_at.is_some();
         let Some(random) = &mut clients.random else { return false };
         for _ in 0..TRIES {
-            let Some((to, input)) = random.input(client, request, is_retry) else { return false };
+            let Some(SampledInput { to, input, .. }) = random.input(client, request, is_retry)
+            else {
+                return false;
+            };
             self.cluster.offer(*to, input, &mut clients.acceptors);
             if is_retry || !clients.acceptors.is_empty() {
                 break;

@@ -3,17 +3,22 @@
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use serde::{Deserialize, Serialize};
+
 use crate::protocol::node::try_user_code;
 use crate::protocol::random_inputs::InputTree;
 use crate::protocol::{ClientId, RandomInputs};
 use crate::scenario::To;
-use crate::scenario::sampled_inputs::{ATTEMPTS, input_seed};
+use crate::scenario::sampled_inputs::SampledInput;
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep, Value};
+use crate::util::exact;
 
 /// One change to a tree of proptest.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub(crate) enum Move {
+    #[serde(rename = "-")]
     Simplify,
+    #[serde(rename = "+")]
     Complicate,
 }
 
@@ -33,9 +38,12 @@ impl Move {
 }
 
 /// What makes an input, given its client and its number.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub(crate) struct Recipe {
+    #[serde(with = "exact")]
     pub(crate) seed: u64,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) moves: Vec<Move>,
 }
 
@@ -85,33 +93,30 @@ impl Recipes {
 }
 
 impl AnyScenario {
-    /// Replaces the known recipes with those of a trace, whose inputs were sampled with these `streams`.
-    pub(crate) fn learn_recipes(&self, trace: &[AnyStep], streams: (u64, u64)) {
-        let Some(inputs) = self.random_inputs() else { return };
+    /// Replaces the known recipes with those of the `sampled` inputs.
+    pub(crate) fn learn_recipes(&self, sampled: Vec<SampledInput<Value>>) {
         let recipes = self.protocol.recipes();
         *recipes.tables() = Tables::default();
+        for SampledInput { client, seed, input, .. } in sampled {
+            recipes.suggest(client, input, &Recipe { seed, moves: Vec::new() });
+        }
+    }
 
-        let mut sent = BTreeMap::<ClientId, (u32, Option<&Value>)>::new();
-        for step in trace {
-            let AnyAct::Input { client, input } = &step.act else { continue };
-            let (number, last) = sent.entry(*client).or_default();
-            let may_be_retry = last.replace(input) == Some(input) && self.retries();
-            let attempts = if may_be_retry { 1 } else { ATTEMPTS };
-            let mut seeds = (0..attempts).map(|it| input_seed(streams, *client, *number, it));
-            let gives_it = |seed: &u64| {
-                inputs.target(*seed).admits(step.node)
-                    && inputs.tree(*client, *number, *seed).current() == *input
-            };
-            match seeds.find(gives_it) {
-                Some(seed) => {
-                    recipes.suggest(*client, input.clone(), &Recipe { seed, moves: Vec::new() });
-                    *number += 1;
-                }
-                None if may_be_retry => {}
-                // The strategy is not deterministic, or the input is from a prefix.
-                None => return,
+    /// Adds the recipes that a file has for the inputs of its trace.
+    pub(crate) fn add_recipes(&self, trace: &[AnyStep], saved: &[Option<Recipe>]) {
+        for ((client, input), recipe) in inputs_of(trace).zip(saved) {
+            if let Some(recipe) = recipe {
+                self.protocol.recipes().insert(client, input.clone(), recipe.clone());
             }
         }
+    }
+
+    /// Returns the recipe of each input of a trace, or nothing if no input has one.
+    pub(crate) fn recipes_of(&self, trace: &[AnyStep]) -> Vec<Option<Recipe>> {
+        let recipes = self.protocol.recipes();
+        let all =
+            Vec::from_iter(inputs_of(trace).map(|(client, input)| recipes.get(client, input)));
+        if all.iter().any(Option::is_some) { all } else { Vec::new() }
     }
 
     /// Returns what the recipe of a client's `input` gives as its request `number`.
@@ -134,4 +139,11 @@ impl AnyScenario {
         recipes.tables().results.insert(key, result.clone());
         Some(result)
     }
+}
+
+fn inputs_of(trace: &[AnyStep]) -> impl Iterator<Item = (ClientId, &Value)> {
+    trace.iter().filter_map(|step| match &step.act {
+        AnyAct::Input { client, input } => Some((*client, input)),
+        _ => None,
+    })
 }

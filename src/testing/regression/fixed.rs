@@ -82,7 +82,7 @@ fn print_assumptions(declared: &AnyScenario, mut remarks: Vec<String>) {
 fn objection(saved: &SavedFile<'_>, kept: &KeptFile, judgement: Judgement) -> Objection {
     let (KeptFile { file, restored }, declared) = (kept, saved.declared);
     let Judgement { replay, evidence, mut counterexample, advice, mut notes, .. } = judgement;
-    let why = match (replay, evidence.verdict().with_node_names(declared)) {
+    let why = match (replay, evidence.verdict_in(declared)) {
         (Replayed::Fails { steps, failure }, Verdict::Violated { invariant, reason }) => {
             counterexample = saved.finish(file.ending_at(steps, &failure), restored);
             format!("still violates `{invariant}` after step {}: {reason}", file.step_number(steps))

@@ -5,8 +5,6 @@ use serde_json::Value as Json;
 use crate::check::fix::{Engines, FixRequest, KeptFile};
 use crate::counterexample::{Counterexample, read, write_whole};
 use crate::report::Recheck;
-use crate::scenario::Failure;
-use crate::scenario::failure::text::may_describe_panic;
 use crate::system::Replayed;
 use crate::system::untyped::AnyScenario;
 use crate::testing::progress::print_uncaptured;
@@ -19,13 +17,20 @@ pub(super) fn is_requested() -> bool {
     std::env::var_os(REFRESH_ENV_VAR).is_some_and(|value| value == "1")
 }
 
-/// Rewrites a file that reproduces, if its values are now written differently. Its layout alone is
+/// Rewrites a file that reproduces, if its format or its values are now written differently. Its layout alone is
 /// no reason to.
 #[inline]
-pub(super) fn update_values(saved: &SavedFile<'_>, scenario: &AnyScenario) -> Result<(), String> {
+pub(super) fn update_values(saved: &SavedFile<'_>, replay: &Replayed) -> Result<(), String> {
     let SavedFile { path, name, file, .. } = saved;
     let old = read(path).map_err(|error| error.to_string())?;
-    let new = file.text_in(scenario).map_err(|error| format!("{name}: {error}"))?;
+    // A migrated file then needs no allowance for former wordings.
+    let new = match replay {
+        Replayed::Fails { failure, .. } if file.has_same_words(failure) => {
+            file.without_former_wording()
+        }
+        _ => file.clone(),
+    };
+    let new = new.text().map_err(|error| format!("{name}: {error}"))?;
 
     let values = |text: &str| serde_json::from_str::<Json>(text).ok();
     if values(&old) != values(&new) {
@@ -49,7 +54,7 @@ pub(super) fn update_failure(
     let SavedFile { path, name, file, .. } = saved;
     let new = match replay {
         Replayed::Fails { failure, .. } if is_reworded(file, scenario, replay) => {
-            file.with_failure(&failure.clone().recorded(file.markers()))
+            file.reworded(failure)
         }
         Replayed::Fails { steps, failure } => {
             let found = saved.finish(file.ending_at(*steps, failure), scenario);
@@ -63,12 +68,12 @@ pub(super) fn update_failure(
     // The next run of the test must accept it.
     let restored = &new.restore(saved.declared.clone());
     new.validate(restored, name).map_err(|error| error.to_string())?;
-    if !matches!(new.replayed(restored), Replayed::Fails { steps, failure } if new.has_recorded(steps, &failure))
+    if !matches!(new.replayed(restored), Replayed::Fails { steps, failure } if new.is_as_recorded(steps, &failure))
     {
         return Err("its new failure does not repeat".to_string());
     }
 
-    let written = new.text_in(restored).and_then(|text| write_whole(path, &text));
+    let written = new.text().and_then(|text| write_whole(path, &text));
     written.map_err(|error| error.to_string())?;
     print_uncaptured(&format!(
         "{name}: refreshed\n  was: after step {}: {}\n  now: after step {}: {}\n",
@@ -89,12 +94,7 @@ pub(super) fn is_reworded(
     let Replayed::Fails { steps, failure } = replay else { return false };
     *steps == file.length()
         && failure.invariant == file.invariant
-        && panics(failure) == panics(&file.failure(scenario))
-}
-
-/// A refresh overwrites the file, so a text that looks like a panic must match too.
-fn panics(failure: &Failure) -> (bool, bool) {
-    (failure.is_panic(), may_describe_panic(&failure.text()))
+        && failure.is_panic() == file.failure(scenario).is_panic()
 }
 
 /// Looks for a violation of the file's invariant, as the check of a fix does.
@@ -119,7 +119,7 @@ fn find_again(
         None if judgement.passes() => {
             Err(format!("no violation was found, checked {}", judgement.evidence.covered))
         }
-        None => Err(judgement.evidence.verdict().with_node_names(scenario).to_string()),
+        None => Err(judgement.evidence.verdict_in(scenario).to_string()),
     }
 }
 
@@ -131,7 +131,7 @@ fn of_same_kind(
 ) -> Result<Counterexample, String> {
     let (found, recorded) = (new.failure(scenario), old.failure(scenario));
     if found.coarse_identity(scenario).matches(&recorded.coarse_identity(scenario))
-        && panics(&found) == panics(&recorded)
+        && found.is_panic() == recorded.is_panic()
     {
         return Ok(new);
     }

@@ -29,7 +29,7 @@ fn objection(saved: &SavedFile<'_>, timer_type: &'static str) -> Option<Objectio
             eprintln!("{name}: {site}");
         }
         return match refresh::is_requested() {
-            true => refresh::update_values(saved, scenario).err().map(without_trace),
+            true => refresh::update_values(saved, &replay).err().map(without_trace),
             false => None,
         };
     };
@@ -71,7 +71,7 @@ fn describe_change(
 ) -> Option<String> {
     let if_fixed = "If the bug is fixed, use `assert_fixed`.";
     Some(match replay {
-        Replayed::Fails { steps, failure } if file.has_recorded(*steps, failure) => return None,
+        Replayed::Fails { steps, failure } if file.is_as_recorded(*steps, failure) => return None,
         Replayed::RanToEnd if file.breaks_nothing() => return None,
         Replayed::Fails { steps, failure } => format!(
             "violates `{}` after step {}: {}\nrecorded: after step {}: {}",

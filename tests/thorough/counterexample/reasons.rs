@@ -2,8 +2,11 @@
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
+use serde_json::Value;
+use splitbrain::counterexample::Counterexample;
 use splitbrain::testing::{CheckOptions, assert_reproduces};
 use splitbrain::{Invariant, Scenario, violated};
+use test_support::files::read_text;
 use test_support::protocols::counter::{self, Counter};
 
 use crate::testing::ring::saved;
@@ -34,6 +37,45 @@ fn a_file_reproduces_only_with_its_own_reason() {
         let reproduces = passes(|| assert_reproduces(&folder, &[failing_with(now)]));
         assert_eq!(reproduces, is_same, "{recorded} / {now}");
     }
+}
+
+/// Replaces the `version` and the `reason` of the file in a folder.
+fn rewrite(folder: &tempfile::TempDir, version: u32, reason: &str) -> std::path::PathBuf {
+    let path = folder.path().join("bug.json");
+    let mut file: Value = serde_json::from_str(&read_text(&path)).unwrap();
+    (file["version"], file["reason"]) = (version.into(), reason.into());
+    file.as_object_mut().unwrap().remove("check");
+    std::fs::write(&path, file.to_string()).unwrap();
+    path
+}
+
+#[test]
+fn a_text_of_format_1_may_only_look_like_facts() {
+    for text in [
+        "after faults stop with some lost, a run ends: lost",
+        "the specification's clause is broken",
+        "equal changes give two views: lost",
+        "its check panicked: lost",
+        "lost [signature 0123456789abcdef]",
+    ] {
+        let folder = saved(&failing_with(text), "safe");
+        let path = rewrite(&folder, 1, text);
+        let before = read_text(&path);
+        assert_reproduces(&folder, &[failing_with(text)]);
+        assert!(!passes(|| assert_reproduces(&folder, &[failing_with("lost")])), "{text}");
+        assert_eq!(read_text(&path), before, "loading rewrites nothing");
+
+        Counterexample::<Counter>::load(&path).unwrap().save(&path).unwrap();
+        assert_reproduces(&folder, &[failing_with(text)]);
+    }
+}
+
+#[test]
+fn a_file_of_a_newer_release_says_so() {
+    let path = |folder| rewrite(folder, splitbrain::counterexample::VERSION + 1, "lost");
+    let folder = saved(&failing_with("lost"), "safe");
+    let error = Counterexample::<Counter>::load(&path(&folder)).unwrap_err().to_string();
+    assert!(error.contains("newer release"), "{error}");
 }
 
 #[test]

@@ -19,6 +19,11 @@ fn check_repeats_inputs_on_request_beside_fault_kinds() {
 }
 
 #[test]
+fn the_reason_is_the_text_of_the_predicate() {
+    assert_eq!(counter(3).check().assert_violates("small").reason, "it is 3");
+}
+
+#[test]
 fn all_kinds_of_fault_are_a_setting_however_they_are_given() {
     let by_field = SimulationConfig { kinds: Some(FaultKinds::ALL), ..SimulationConfig::default() };
     assert_eq!(counter(1).simulation(by_field.clone()).simulated_faults(), FaultKinds::ALL);

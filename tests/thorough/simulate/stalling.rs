@@ -329,7 +329,7 @@ fn a_stalled_run_shows_its_last_progress_and_its_faults_long_before_its_end() {
             plan = plan.fault(2.s() + 100.ms() * index, 50.ms(), Fault::Crash(B));
         }
         let run = Rerun { seed: 1, run: 0, plan, steps: 0, later: StallKind::Stuck };
-        let violation = Violation { invariant: "answered".to_string(), reason: String::new() };
+        let violation = Violation::new("answered", String::new());
         let found_by = FoundBy::Hand;
         let file = Counterexample::of_run(&scenario, run, violation, found_by, Minimality::AsFound);
         let rendered = file.render(&scenario);
@@ -388,7 +388,7 @@ fn a_run_that_ends_differently_is_neither_fixed_nor_reproduced() {
     let plan = Plan::fault_free(5.s()).fault(3.s(), 1.s(), Fault::Crash(A));
     let run = Rerun { seed: 1, run: 0, plan, steps: 0, later: StallKind::Unknown };
     let reason = "not within 2s after the storm: A call is answered.".to_string();
-    let violation = Violation { invariant: "answered".to_string(), reason };
+    let violation = Violation::new("answered", reason);
     let found_by = FoundBy::Hand;
     let minimality = Minimality::AsFound;
     let file = Counterexample::of_run(&scenario, run, violation, found_by, minimality);

@@ -383,7 +383,7 @@ fn a_file_keeps_the_faults_that_it_needs_after_its_last_step() {
     assert_reproduces(&forgotten, &[scenario(false, Faults::NONE)]);
     still_violates(&forgotten, scenario(false, Faults::NONE));
     assert_fixed(&forgotten, &[scenario(true, Faults::NONE)]);
-    edit(&forgotten, " [with restarts]", "");
+    edit(&forgotten, r#""needs": {"restarts":true},"#, "");
     assert_reproduces(&forgotten, &[scenario(false, restarts)]);
 
     let lossy = scenario(true, Faults { drops: 1, ..restarts });

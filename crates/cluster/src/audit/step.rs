@@ -1,6 +1,7 @@
 //! The plain data that the rules read, and the only part of the audit that sees the simulator.
 
-use splitbrain::internal::{AuditedStep, RunAudit, RunStatus, signed_reason};
+use splitbrain::InvariantError;
+use splitbrain::internal::{AuditedStep, RunAudit, RunStatus, signed_error};
 use splitbrain::invariants::interrupt::abandon;
 use splitbrain::{NodeId, Span};
 use splitbrain_process::executable::{Failure, date_advice};
@@ -105,7 +106,7 @@ impl RunAudit<Cluster> for Audit {
         self.advance(run.now, run.backoff, is_time_up)
     }
 
-    fn stall(&self) -> Option<String> {
+    fn stall(&self) -> Option<InvariantError> {
         let (cause, mut text) = self.violation()?;
         // These quote an error of the program.
         if matches!(cause, Cause::NoSuccess | Cause::CrashLoop(_)) {
@@ -114,7 +115,7 @@ impl RunAudit<Cluster> for Audit {
         // Saved files have the hashes of these words.
         let signature = match cause {
             Cause::Undecided => abandon(text),
-            Cause::CrashLoop(end) if self.checks_health => return Some(signed_reason(&text, &end)),
+            Cause::CrashLoop(end) if self.checks_health => return Some(signed_error(&text, &end)),
             Cause::CrashLoop(_) => "crash loop",
             Cause::StillRuns => "still runs",
             Cause::NoSuccess => "no success",
@@ -125,7 +126,7 @@ impl RunAudit<Cluster> for Audit {
             Cause::Unhealthy => "unhealthy",
             Cause::FinalCheck => "final check",
         };
-        Some(signed_reason(&text, &signature))
+        Some(signed_error(&text, &signature))
     }
 
     fn has_ended_early(&self) -> bool {

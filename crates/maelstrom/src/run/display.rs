@@ -6,7 +6,7 @@ use splitbrain::counterexample::{Counterexample, FoundBy};
 use splitbrain::explain::Timeline;
 use splitbrain::play::Play;
 use splitbrain::shrink::Minimality;
-use splitbrain::{Invariant, Observed, Scenario, simulate, violated};
+use splitbrain::{Invariant, Observed, Scenario, simulate};
 
 use super::{Run, Runner};
 use crate::case::{Case, Workload};
@@ -35,12 +35,12 @@ impl Runner {
                 Event::Failed(failure) => {
                     // Only the known failure has its node's log.
                     let known = focus.as_ref().filter(|known| known.reason == failure.reason);
-                    return violated(known.unwrap_or(failure).signed(&case.nodes));
+                    return Err(known.unwrap_or(failure).signed(&case.nodes));
                 }
                 Event::Finished => {
                     check::check(&case, history)
                         .map(drop)
-                        .or_else(|found| violated(found.signed(&case.nodes)))?;
+                        .or_else(|found| Err(found.signed(&case.nodes)))?;
                 }
                 _ => {}
             }
@@ -84,12 +84,12 @@ impl Runner {
 
 /// Returns a monitor that reports a known failure as soon as its last witness is complete.
 fn stop_at(failure: Failure, case: &Case) -> Invariant<Cluster> {
-    let reason = failure.signed(&case.nodes);
+    let error = failure.signed(&case.nodes);
     Invariant::history_capturing("reply", "Each reply is right.", (), move |(), seen| match seen {
         Observed::Event { event: Event::Completed(operation), .. }
             if failure.completions.last() == Some(&operation.completed) =>
         {
-            violated(reason.clone())
+            Err(error.clone())
         }
         _ => Ok(()),
     })

@@ -50,7 +50,7 @@ pub(crate) fn report_failure(
         stage => format!("{}-{stage}", system.model),
     };
     let mut details = String::new();
-    if let Some(site) = model.panic_site(file, &name, reason) {
+    if let Some(site) = model.panic_site(file, &name) {
         let _ = writeln!(details, "{site}\n");
     }
     let _ = match model.diagram(file, &name) {

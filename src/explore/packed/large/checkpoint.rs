@@ -50,8 +50,8 @@ pub(super) struct Checkpoint {
     #[serde(rename = "by_all_names")]
     unreduced: Vec<usize>,
     counts: SearchCounts,
-    /// Each violated invariant, with the reason and the steps.
-    found: Vec<(String, String, Vec<PackedStep>)>,
+    /// Each violation, with its steps.
+    found: Vec<(Failure, Vec<PackedStep>)>,
     /// The digest of the tables.
     answers: u64,
 }
@@ -150,7 +150,7 @@ impl Core<'_> {
             levels: self.findings.levels.clone(),
             unreduced: self.findings.unreduced.clone(),
             counts: self.counts(),
-            found: found.map(|(it, steps)| (it.invariant.clone(), it.to_saved(), steps)).collect(),
+            found: found.map(|(it, steps)| (it.clone(), steps)).collect(),
             answers: values.tables_digest(&self.tables),
         });
         self.archive.as_mut().expect("an archive").add_checkpoint(&checkpoint, &miss_log)?;
@@ -222,10 +222,7 @@ impl Core<'_> {
         self.findings.levels = last.levels;
         self.findings.unreduced = last.unreduced;
         self.add_counts(&last.counts);
-        let found = |(invariant, reason, steps): (String, String, _)| {
-            (Failure::from_saved(&invariant, &reason), steps)
-        };
-        self.findings.found = last.found.into_iter().map(found).collect();
+        self.findings.found = last.found;
         observer.stored(DiskUse::Resumed, self.len());
         let fits_in_memory =
             self.limits.spill.is_none() || self.len() <= self.state_capacity(values);

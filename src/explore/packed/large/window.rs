@@ -40,8 +40,7 @@ pub(crate) struct OpenWindow {
 /// A violation whose trace is not rebuilt yet, except for its last step.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct UntracedViolation {
-    pub(crate) invariant: String,
-    pub(crate) reason: String,
+    pub(crate) violation: Failure,
     /// The number in the archive of the state before that step.
     pub(crate) from: usize,
     pub(crate) step: PackedStep,
@@ -187,11 +186,10 @@ impl Core<'_> {
 
     /// Rebuilds the traces of these violations, and records them.
     pub(super) fn rebuild_traces(&mut self, untraced: Vec<UntracedViolation>) -> io::Result<()> {
-        for UntracedViolation { invariant, reason, from, step } in untraced {
-            let violation = Failure::from_saved(&invariant, &reason);
+        for UntracedViolation { violation, from, step } in untraced {
             if self.findings.is_new(&violation) {
                 let (mut trace, renaming) = self.path_on_disk(from).map_err(|error| {
-                    let reason = violation.text();
+                    let Failure { invariant, reason, .. } = &violation;
                     io::Error::other(format!("`{invariant}` is violated ({reason}), but {error}"))
                 })?;
                 trace.push(PackedStep { by: renaming, ..step });

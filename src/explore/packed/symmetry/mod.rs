@@ -174,7 +174,7 @@ pub(super) fn explore_declared_symmetry(
         {
             let reason =
                 format!("{}; the proof failed here: {reason}", scenario.with_node_names(&evidence));
-            let violation = Violation { invariant: "interchangeable".to_string(), reason };
+            let violation = Violation::new("interchangeable", reason);
             explored.amend(|evidence| evidence.violation = Some(violation));
         }
         Ok(explored)

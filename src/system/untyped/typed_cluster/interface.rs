@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 use std::sync::{Arc, PoisonError};
 
+use crate::invariants::InvariantError;
 use crate::protocol::connections::{Arrival, ConnectionFault, ConnectionWork, PeerStatus, Segment};
 use crate::protocol::node::{catch_panic, in_user_code, scenario_error, try_user_code};
 use crate::protocol::pacing::{Flow, Pacing};
@@ -371,7 +372,7 @@ impl<P: Protocol> Cluster for TypedCluster<'_, P> {
         Some(audit.observe(&AuditedStep { run, me, node, events: &self.out.events, sends }))
     }
 
-    fn audited_stall(&self) -> Option<String> {
+    fn audited_stall(&self) -> Option<InvariantError> {
         self.audit.as_ref()?.stall()
     }
 

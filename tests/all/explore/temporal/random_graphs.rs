@@ -217,7 +217,7 @@ fn evaluate(
     let edges: Vec<Edge> = (0..states.len() - 1).map(edge).collect();
     assert!(has(graph.initial, states[0]) && edges.iter().all(|edge| graph.edges.contains(edge)));
     assert!(states.iter().all(|state| has(graph.within, *state)));
-    let violation = Violation { invariant: found.invariant.clone(), reason: found.reason.clone() };
+    let violation = Violation::new(found.invariant.clone(), found.reason.clone());
     let file =
         Counterexample::new(scenario, trace.clone(), violation, FoundBy::Hand, Minimality::AsFound);
     let itf: serde_json::Value = serde_json::from_str(&file.to_itf(scenario)).expect("JSON");

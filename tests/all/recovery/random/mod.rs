@@ -130,7 +130,7 @@ fn assert_agrees(
         }
         (Verdict::Violated { reason, .. }, Outcome::Never { ends, loops }) => {
             let (scenario, trace) = (case.scenario(), &explored.found[0].trace);
-            let violation = Violation { invariant: "well".to_string(), reason: reason.clone() };
+            let violation = Violation::new("well", reason.clone());
             let replayed = replay(&scenario, trace, Some("well"));
             assert_eq!(replayed, Replay::Breaks { steps: trace.len(), violation }, "{text}");
             let rendered = render(&scenario, trace, Some("well"));

@@ -166,9 +166,8 @@ impl Case {
         assert!(message.contains(&format!("is violated: {reason}\n")), "{message}");
 
         let (file, expected) = (checked.assert_violates(PROPERTY), plain.assert_violates(PROPERTY));
-        let saved = [text.to_string(), format!("[text] {text} [end of text]")];
-        assert!(saved.iter().any(|it| file.reason == expected.reason.replace(PLAIN, it)));
-        assert_eq!(without_reason(file), without_reason(expected));
+        assert_eq!(file.reason, expected.reason.replace(PLAIN, text));
+        assert_eq!(with_text(file, text), with_text(expected, text));
 
         let scenario = self.scenario(text);
         let Replay::Breaks { steps, violation } = file.replay(&file.restore(scenario)) else {
@@ -183,10 +182,10 @@ impl Case {
     }
 }
 
-fn without_reason(file: &Counterexample<Ring>) -> Value {
-    let mut json: Value = serde_json::from_str(&file.to_json()).unwrap();
-    json["reason"].take();
-    json
+/// Returns the JSON of a file, with `text` in place of [`PLAIN`].
+fn with_text(file: &Counterexample<Ring>, text: &str) -> Value {
+    let escaped = Value::from(text).to_string();
+    serde_json::from_str(&file.to_json().replace(PLAIN, &escaped[1..escaped.len() - 1])).unwrap()
 }
 
 #[test]
