@@ -105,8 +105,9 @@ pub(crate) fn shrink_trace(
             return shrinker.stop(EarlyStop::Unsupported);
         }
         shrinker.keep_only_target();
-        if let Some(sampled) = sampled_inputs(scenario, source, invariant) {
-            scenario.learn_recipes(sampled);
+        let sampled = sampled_inputs(scenario, source, invariant);
+        if sampled.is_some() || !input_seeds.is_empty() && scenario.has_random_inputs() {
+            scenario.learn_recipes(sampled.unwrap_or_default());
             scenario.add_recipes(trace, input_seeds);
             has_recipes = invariant != DETERMINISTIC && !scenario.runs_programs();
         }

@@ -1,8 +1,12 @@
 //! Bugs that need particular values are found, and shrunk to the smallest ones.
 
+use serde_json::{Value, json};
+use splitbrain::catalog::{AnyModel, Scenarios};
+use splitbrain::engine::NoObserver;
 use splitbrain::report::Assumption;
+use splitbrain::shrink::Effort;
 use splitbrain::simulate::Campaign;
-use splitbrain::testing::{assert_fixed, assert_reproduces};
+use splitbrain::testing::{SimulationOptions, assert_fixed, assert_reproduces};
 use splitbrain::{NodeId, Scenario, To};
 use test_support::engine::run_campaign;
 use test_support::golden::{panic_message, pin};
@@ -43,6 +47,25 @@ fn each_bug_is_shrunk_to_its_smallest_values() {
             }
         }
     }
+}
+
+#[test]
+fn a_file_keeps_the_seeds_with_which_its_values_shrink() {
+    let buggy = scenario(Some(Bug::Truncates));
+    let checked = buggy.simulate_using(&SimulationOptions::new(20, 1).shrink_tries(2));
+    let mut file: Value =
+        serde_json::from_str(&checked.assert_violates("equal").to_json()).unwrap();
+    // Its run can then not be repeated for them.
+    file["found_by"] = json!({ "engine": "hand" });
+
+    let model: &dyn AnyModel = &Scenarios::new(&buggy.model).check(buggy.clone());
+    let has_smallest_value = |file: &Value| {
+        let shrunk = model.shrink(&file.to_string(), "bug", Effort::default(), &mut NoObserver);
+        shrunk.unwrap().counterexample.file.contains(r#"{"Add":65536}"#)
+    };
+    assert!(has_smallest_value(&file));
+    file.as_object_mut().unwrap().remove("input_seeds").expect("they were saved");
+    assert!(!has_smallest_value(&file));
 }
 
 #[test]
