@@ -1,6 +1,6 @@
 //! The campaign file: a campaign's settings and its results so far, from which it can resume.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -12,7 +12,7 @@ use splitbrain::counterexample::FileError;
 use splitbrain::internal::exact;
 use splitbrain::internal::{read, what_is_wrong, write_whole};
 use splitbrain::report::SimulateReport;
-use splitbrain::simulate::{Campaign, CampaignState, Plans, Sampler, Until};
+use splitbrain::simulate::{Campaign, CampaignState, CampaignStateV1, Plans, Sampler, Until};
 
 use crate::print::quantity;
 use crate::programs::Programs;
@@ -21,15 +21,17 @@ use crate::shard::Shard;
 
 /// The value of the `format` field.
 const FORMAT: &str = "splitbrain-campaign";
-/// The version of the format written, and the only one read.
-const VERSION: u32 = 1;
+/// The version of the format written. Raise it for any new field.
+const VERSION: u64 = 2;
+/// The settings that a file leaves out if they are false.
+const FLAGS: [&str; 2] = ["twice", "keep_going"];
 
-/// The contents of a campaign file.
+/// The contents of a campaign file. Its versions differ in the results `R`.
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct File {
+struct File<R = CampaignState> {
     format: String,
-    version: u32,
+    version: u64,
     /// The campaign's settings. A campaign with other settings cannot resume from this file.
     campaign: Value,
     /// The requested amount of work, which may be raised on resuming.
@@ -37,7 +39,7 @@ struct File {
     /// The wall-clock time so far.
     elapsed_millis: u64,
     #[serde(rename = "books")]
-    results: CampaignState,
+    results: R,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     part: Option<ShardInfo>,
     /// Records of the user's programs. There is a new one whenever they have read other files.
@@ -56,12 +58,24 @@ struct ShardInfo {
     digests: String,
 }
 
-impl File {
-    fn checksum(&self, shard: Shard, digests: &str) -> Result<u32, CliError> {
+impl<R> File<R> {
+    /// Returns the checksum of a shard's file, whose results are serialized like `results`.
+    fn checksum(
+        &self,
+        results: &impl Serialize,
+        shard: Shard,
+        digests: &str,
+    ) -> Result<u32, CliError> {
         let mut sum = crc32fast::Hasher::new();
-        sum.update(&serde_json::to_vec(&(&self.campaign, self.until, &self.results, shard))?);
+        sum.update(&serde_json::to_vec(&(&self.campaign, self.until, results, shard))?);
         sum.update(digests.as_bytes());
         Ok(sum.finalize())
+    }
+
+    /// Returns whether the file is a shard with a wrong checksum.
+    fn is_damaged(&self, results: &impl Serialize) -> Result<bool, CliError> {
+        let Some(ShardInfo { shard, checksum, digests }) = &self.part else { return Ok(false) };
+        Ok(*checksum != self.checksum(results, *shard, digests)?)
     }
 }
 
@@ -72,6 +86,8 @@ pub(crate) struct ShardResults {
     /// The fingerprint of each run.
     pub(crate) digests: Vec<u64>,
     pub(crate) elapsed: Duration,
+    /// What the recorded runs checked.
+    pub(crate) system: System,
 }
 
 /// The requested amount of work.
@@ -93,6 +109,8 @@ pub(crate) struct CampaignFile {
     programs: Option<&'static dyn Programs>,
     /// All distinct records of `programs`, so that an edit between two writes is noticed too.
     records: RefCell<Vec<Value>>,
+    /// The runs in a file of an earlier format, which is not rewritten until there are more.
+    migrated_runs: Cell<Option<u64>>,
 }
 
 impl CampaignFile {
@@ -128,6 +146,7 @@ impl CampaignFile {
             until,
             programs,
             records: RefCell::default(),
+            migrated_runs: Cell::default(),
         })
     }
 
@@ -154,7 +173,10 @@ impl CampaignFile {
             )));
         }
         let system = System(file.campaign["system"].clone());
-        let changes = system.changes_since(&System(self.campaign["system"].clone()), model);
+        let changes = file.results.revision_conflict().or_else(|| {
+            let changes = system.changes_since(&System(self.campaign["system"].clone()), model)?;
+            Some(format!("{changes}; name another file to start over"))
+        });
         let elapsed = Duration::from_millis(file.elapsed_millis);
         Ok(Some(SavedCampaign { results: file.results, elapsed, system, changes }))
     }
@@ -164,32 +186,30 @@ impl CampaignFile {
     /// # Errors
     /// The file is damaged, or is not a shard of this campaign.
     pub(crate) fn read_shard(&self, text: &str, model: &str) -> Result<ShardResults, CliError> {
-        let mut file = self.parse(text)?;
+        let file = self.parse(text)?;
         self.adopt_records(&file)?;
         let path = self.path.display();
-        let Some(ShardInfo { shard, checksum, digests }) = file.part.take() else {
+        let Some(ShardInfo { shard, digests, .. }) = file.part else {
             return Err(CliError(format!(
                 "{path} is a whole campaign, not a shard; name another file"
             )));
         };
-        let invalid =
-            |reason: &str| CliError(format!("{path}: {reason}; delete it and run its shard again"));
-        if checksum != file.checksum(shard, &digests)? {
-            return Err(invalid("the file is damaged: its checksum is wrong"));
-        }
-        let system = |campaign: &Value| System(campaign["system"].clone());
-        // With unchanged programs, only a new release changes the checks. The engine reports that.
+        let system = System(file.campaign["system"].clone());
+        // A new release may change the checks of unchanged programs. The engine reports that, and
+        // another revision.
         if self.programs.is_none()
+            && file.results.revision == CampaignState::REVISION
             && let Some(changes) =
-                system(&file.campaign).changes_since(&system(&self.campaign), model)
+                system.changes_since(&System(self.campaign["system"].clone()), model)
         {
-            return Err(invalid(&changes));
+            return Err(self.invalid_shard(&changes));
         }
         let number = |digits| u64::from_str_radix(str::from_utf8(digits).ok()?, 16).ok();
         let digests: Option<_> = digests.as_bytes().chunks(16).map(number).collect();
-        let digests = digests.ok_or_else(|| invalid("its fingerprints are not hexadecimal"))?;
+        let digests =
+            digests.ok_or_else(|| self.invalid_shard("its fingerprints are not hexadecimal"))?;
         let elapsed = Duration::from_millis(file.elapsed_millis);
-        Ok(ShardResults { shard, results: file.results, digests, elapsed })
+        Ok(ShardResults { shard, results: file.results, digests, elapsed, system })
     }
 
     /// Writes the file atomically.
@@ -210,7 +230,7 @@ impl CampaignFile {
     ) -> Result<(), CliError> {
         let file = self.file(results, elapsed)?;
         let digests: String = digests.iter().map(|digest| format!("{digest:016x}")).collect();
-        let checksum = file.checksum(shard, &digests)?;
+        let checksum = file.checksum(&serde_json::to_value(&file.results)?, shard, &digests)?;
         self.save(&File { part: Some(ShardInfo { shard, checksum, digests }), ..file })
     }
 
@@ -219,10 +239,17 @@ impl CampaignFile {
         let mut programs = self.records.borrow_mut();
         let added = current.filter(|record| !programs.contains(record));
         programs.extend(added);
+
+        let mut campaign = self.campaign.clone();
+        if let Value::Object(settings) = &mut campaign {
+            settings.retain(|name, value| {
+                !(value.is_null() || FLAGS.contains(&name.as_str()) && *value == false)
+            });
+        }
         Ok(File {
             format: FORMAT.to_string(),
             version: VERSION,
-            campaign: self.campaign.clone(),
+            campaign,
             until: self.until,
             elapsed_millis: millis(elapsed),
             results,
@@ -253,6 +280,9 @@ impl CampaignFile {
     }
 
     fn save(&self, file: &File) -> Result<(), CliError> {
+        if self.migrated_runs.get() == Some(file.results.runs) {
+            return Ok(());
+        }
         let text = serde_json::to_string_pretty(file)?;
         Ok(write_whole(&self.path, &format!("{text}\n"))?)
     }
@@ -262,28 +292,76 @@ impl CampaignFile {
         CliError(format!("{}: {reason}; {}", self.path.display(), START_OVER))
     }
 
-    fn parse(&self, text: &str) -> Result<File, CliError> {
+    fn invalid_shard(&self, reason: &str) -> CliError {
+        CliError(format!("{}: {reason}; delete it and run its shard again", self.path.display()))
+    }
+
+    /// Parses a file of any version, and verifies the checksum of a shard.
+    fn decode(&self, text: &str) -> Result<File, CliError> {
         let path = self.path.display();
-        let value: Value = serde_json::from_str(text).map_err(|error| self.malformed(&error))?;
-        match (value["format"].as_str(), value["version"].as_u64()) {
-            (Some(FORMAT), Some(version)) if version == u64::from(VERSION) => {}
-            (Some(FORMAT), version) => {
-                let found = version.map_or("none".to_string(), |version| version.to_string());
-                return Err(CliError(format!(
-                    "{path} has format version {found}, and this program reads version \
-                     {VERSION}; {START_OVER}"
-                )));
-            }
-            (format, _) => {
-                let found = format.unwrap_or("nothing");
-                return Err(CliError(format!(
-                    "{path} is not a campaign file: its field `format` says {found}, expected `{FORMAT}`; \
-                     name a file that --campaign wrote, or a new one"
-                )));
-            }
+        let malformed = |error| self.malformed(&error);
+        let value: Value = serde_json::from_str(text).map_err(malformed)?;
+        if value["format"] != FORMAT {
+            let found = value["format"].as_str().unwrap_or("nothing");
+            return Err(CliError(format!(
+                "{path} is not a campaign file: its field `format` says {found}, expected `{FORMAT}`; \
+                 name a file that --campaign wrote, or a new one"
+            )));
         }
+
         // Parse the text again, so that errors have a line and column.
-        let file: File = serde_json::from_str(text).map_err(|error| self.malformed(&error))?;
+        let (is_damaged, file) = match value["version"].as_u64() {
+            Some(VERSION) => {
+                let file: File = serde_json::from_str(text).map_err(malformed)?;
+                (file.is_damaged(&value["books"])?, file)
+            }
+            Some(1) => {
+                let old: File<CampaignStateV1> = serde_json::from_str(text).map_err(malformed)?;
+                // The checksum is that of the old fields.
+                let is_damaged = old.is_damaged(&old.results)?;
+                let File {
+                    format,
+                    version,
+                    campaign,
+                    until,
+                    elapsed_millis,
+                    results,
+                    part,
+                    programs,
+                } = old;
+                let results = results.migrate(campaign["splitbrain"].as_str().unwrap_or("0.1"));
+                self.migrated_runs.set(Some(results.runs));
+                (
+                    is_damaged,
+                    File {
+                        format,
+                        version,
+                        campaign,
+                        until,
+                        elapsed_millis,
+                        results,
+                        part,
+                        programs,
+                    },
+                )
+            }
+            Some(version) if version > VERSION => {
+                return Err(CliError(format!(
+                    "{path} is from a newer release of splitbrain: it has format version {version}, and \
+                     this program reads up to version {VERSION}; upgrade, or name another file"
+                )));
+            }
+            _ => return Err(self.invalid("its field `version` is not the number of a format")),
+        };
+        if is_damaged {
+            return Err(self.invalid_shard("the file is damaged: its checksum is wrong"));
+        }
+        Ok(file)
+    }
+
+    /// Parses a file, and checks that it has the settings of this campaign.
+    fn parse(&self, text: &str) -> Result<File, CliError> {
+        let (path, file) = (self.path.display(), self.decode(text)?);
         if !file.campaign.is_object() {
             return Err(self.invalid("its field `campaign` is not an object"));
         }
@@ -292,12 +370,10 @@ impl CampaignFile {
         saved["system"] = self.campaign["system"].clone();
         // Files outlive releases. The engine detects changed runs by repeating some of them.
         saved["splitbrain"] = self.campaign["splitbrain"].clone();
-        // Earlier releases made only timed runs, without saying so.
-        if saved["sampler"].is_null()
-            && file.results.paced().is_none()
-            && self.campaign["sampler"] == "timed"
-        {
-            saved["sampler"] = json!("timed");
+        for flag in FLAGS {
+            if saved[flag].is_null() {
+                saved[flag] = json!(false);
+            }
         }
         if saved["sampler"] != self.campaign["sampler"] {
             let flag = saved["sampler"].as_str().map(|name| format!("with --sampler {name}"));
@@ -356,7 +432,8 @@ pub(crate) struct SavedCampaign {
     pub(crate) elapsed: Duration,
     /// What the recorded runs checked.
     pub(crate) system: System,
-    /// How the scenario's checks have changed since then. If they have, the campaign cannot resume.
+    /// How the simulator or the scenario's checks have changed since then. If they have, the campaign
+    /// cannot resume.
     pub(crate) changes: Option<String>,
 }
 

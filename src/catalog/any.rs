@@ -216,7 +216,8 @@ pub trait AnyModel: Send + Sync {
     }
 
     /// Reports the saved results of a campaign ([`Campaign::from`]) that cannot resume, for the
-    /// reason `reason`. Nothing is run, so failures are reported without their steps.
+    /// reason `reason`. No run is made. A failure has a counterexample if its saved steps still fail,
+    /// which is shrunk if there is an `effort`.
     ///
     /// # Errors
     /// The request does not match the model, or the saved results are inconsistent.
@@ -225,9 +226,10 @@ pub trait AnyModel: Send + Sync {
         request: &Request,
         campaign: &Campaign,
         reason: &str,
+        effort: Option<Effort>,
         observer: &mut dyn Observer,
-    ) -> Result<SimulateReport, Error> {
-        operations::report_saved(self.itself(), request, campaign, reason, observer)
+    ) -> Result<(SimulateReport, PacedRuns, Facts), Error> {
+        operations::report_saved(self.itself(), request, campaign, reason, effort, observer)
     }
 
     /// Returns the fault plan of run number `run` for `seed`.

@@ -11,13 +11,13 @@ use crate::conformance::{
     GeneratedTests, Log, LogReport, ProgressCallback, check_untyped, generate_untyped,
     untyped_log_of,
 };
-use crate::counterexample::findings::finish_file;
+use crate::counterexample::findings::{finish_file, finish_run};
 use crate::counterexample::finish::{Finished, Given, Shrinking};
 use crate::counterexample::{Counterexample, FileError, FoundBy, parse};
 use crate::explain::bug_step::first_buggy_step;
 use crate::explain::{CompactDiagram, Timeline};
 use crate::explore::{ExploreOptions, Limits};
-use crate::observer::Observer;
+use crate::observer::{NoObserver, Observer};
 use crate::play::Play;
 use crate::report::limitations::simulated_facts;
 use crate::report::{
@@ -28,7 +28,7 @@ use crate::scenario::facts::{Facts, Note};
 use crate::scenario::failure::text::may_describe_panic;
 use crate::shrink::{Effort, Minimality};
 use crate::simulate::campaign::{Extras, Preview, shards};
-use crate::simulate::{Campaign, CampaignState, DistinctFailure, PacedRuns, Sampler};
+use crate::simulate::{Campaign, CampaignState, FailedRun, PacedRuns, Plans, Sampler};
 use crate::system::untyped::{AnyScenario, AnyStep};
 use crate::{explore, simulate};
 
@@ -62,6 +62,7 @@ impl dyn AnyModel + '_ {
     /// # Errors
     /// The request does not match the model, or it cannot resume from its
     /// saved results.
+    #[inline]
     pub fn run_shard(
         &self,
         request: &Request,
@@ -76,6 +77,7 @@ impl dyn AnyModel + '_ {
     ///
     /// # Errors
     /// The same as `run_shard`.
+    #[inline]
     pub fn run_shard_with(
         &self,
         request: &Request,
@@ -85,7 +87,8 @@ impl dyn AnyModel + '_ {
         observer: &mut dyn Observer,
     ) -> Result<(CampaignState, Option<String>), Error> {
         let scenario = build_requested(self, request)?;
-        shards::run(&scenario, shard, sampler, on_digest, observer).map_err(Error::Scenario)
+        shards::run(&scenario, shard, sampler, write_file, on_digest, observer)
+            .map_err(Error::Scenario)
     }
 
     /// Appends a shard to the saved results of a campaign ([`Campaign::from`]), which must end
@@ -356,7 +359,7 @@ pub(super) fn simulate(
     let render =
         |scenario: &_, failure: &_| Timeline::from_failure(scenario, failure).summary().to_string();
     let preview = Some(Preview { render, shrinks: effort.is_some() });
-    let extras = Extras { preview, ..Extras::default() };
+    let extras = Extras { preview, write_file: Some(write_file), ..Extras::default() };
     let mut simulated =
         simulate::campaign::simulate(&scenario, campaign, sampler, extras, observer)
             .map_err(Error::Scenario)?;
@@ -366,14 +369,23 @@ pub(super) fn simulate(
     Ok((report, simulated.paced, simulated_facts(&scenario, campaign, &simulated)))
 }
 
+/// Returns the text of the counterexample of a failed run, without shrinking it.
+#[inline]
+fn write_file(scenario: &AnyScenario, plans: &Plans, run: &FailedRun) -> Option<String> {
+    let found =
+        finish_run(run, plans, None, Given::new(scenario), None, &mut NoObserver).ok()??;
+    found.file.text_in(&found.scenario).ok()
+}
+
 #[inline]
 pub(super) fn report_saved(
     model: &dyn AnyModel,
     request: &Request,
     campaign: &Campaign,
     reason: &str,
+    effort: Option<Effort>,
     observer: &mut dyn Observer,
-) -> Result<SimulateReport, Error> {
+) -> Result<(SimulateReport, PacedRuns, Facts), Error> {
     let scenario = build_requested(model, request)?;
     let results = campaign
         .from
@@ -383,12 +395,18 @@ pub(super) fn report_saved(
     let saved = &mut saved.map_err(Error::Scenario)?;
     let report = SimulateReport::new(Given::new(&scenario), campaign, saved, None, observer);
     let mut failures = results.kept.iter().map(|kept| {
-        let reason = kept.failure(&scenario).text();
-        FailureReport::from_saved(campaign.seed, DistinctFailure { reason, ..kept.clone() })
+        let report = FailureReport::from_saved(&scenario, campaign.seed, kept);
+        // If the model has changed, the steps may no longer load or fail.
+        let stored = kept.counterexample.as_ref().and_then(|text| restore(model, text, "").ok());
+        let Some((file, scenario)) = stored else { return report };
+        let report = FailureReport { steps: file.steps_taken(), ..report };
+        let given = Given::as_in(&file, &scenario);
+        let finished = finish_file(file, given, effort, observer).ok();
+        report.with_counterexample(finished, observer)
     });
-    let failure = failures.next();
-    let other_failures = failures.collect();
-    Ok(SimulateReport { goals: results.goals.clone(), failure, other_failures, ..report })
+    let (failure, other_failures) = (failures.next(), failures.collect());
+    let facts = simulated_facts(&scenario, campaign, saved);
+    Ok((SimulateReport { failure, other_failures, ..report }, saved.paced, facts))
 }
 
 #[inline]

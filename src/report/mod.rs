@@ -33,7 +33,9 @@ use crate::protocol::{Protocol, Saved};
 use crate::scenario::verdict::{Evidence, Verdict};
 use crate::scenario::{Invariant, Scenario};
 use crate::shrink::{EarlyStop, Effort, Minimality, Stage};
-use crate::simulate::{Campaign, DistinctFailure, Failure, Measured, Simulation, StallKind, Tally};
+use crate::simulate::{
+    Campaign, DistinctFailure, Failure, Measured, Plan, Simulation, StallKind, Tally,
+};
 use crate::system::CheckedBy;
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyScenario, untyped_steps};
@@ -363,10 +365,9 @@ impl SimulateReport {
             {
                 notes.extend(early_timeout::early_timeout_note(&found.scenario, &found.file.steps));
             }
-            let has_toml = scenario.runs_programs();
-            let report = failure_report(scenario, failure, finished, observer);
-            let toml = has_toml.then(|| failure.plan.to_toml());
-            failures.push(FailureReport { toml, ..report });
+            failures.push(
+                FailureReport::new(scenario, failure).with_counterexample(finished, observer),
+            );
             Ok(())
         });
 
@@ -406,54 +407,60 @@ impl Facts {
 }
 
 impl FailureReport {
-    /// Builds a report from what a campaign file records about a failed run.
-    pub(crate) fn from_saved(seed: u64, distinct: DistinctFailure) -> FailureReport {
-        let DistinctFailure { run, invariant, reason, alike } = distinct;
+    /// Builds a report from what a campaign file records about a failed run, apart from its steps.
+    pub(crate) fn from_saved(
+        scenario: &AnyScenario,
+        seed: u64,
+        kept: &DistinctFailure,
+    ) -> FailureReport {
+        let plan = kept.plan.as_ref();
         FailureReport {
-            run,
-            invariant,
-            reason,
-            alike,
+            run: kept.run,
+            invariant: kept.invariant.clone(),
+            reason: kept.failure(scenario).text(),
+            alike: kept.alike,
             seed,
-            plan: String::new(),
-            toml: None,
+            plan: plan.map(|plan| describe_plan(scenario, plan)).unwrap_or_default(),
+            toml: plan.filter(|_| scenario.runs_programs()).map(Plan::to_toml),
             steps: 0,
             tries: 0,
             stages: Vec::new(),
             counterexample: None,
         }
     }
-}
 
-/// Builds the report of a failed run, with its counterexample if it has one.
-fn failure_report(
-    scenario: &AnyScenario,
-    failure: &Failure,
-    finished: Option<Finished>,
-    observer: &dyn Observer,
-) -> FailureReport {
-    let distinct = DistinctFailure {
-        run: failure.run,
-        invariant: failure.violation.invariant.clone(),
-        reason: scenario.reason_of(&failure.violation),
-        alike: failure.alike,
-    };
-
-    // The file of a stall counts the starts of nodes as steps.
-    let starts = if failure.stalls { 0 } else { initial_step_count(&failure.trace) };
-    let mut report = FailureReport {
-        plan: describe_plan(scenario, &failure.plan),
-        steps: failure.trace.len() - starts,
-        ..FailureReport::from_saved(failure.seed, distinct)
-    };
-
-    if let Some(found) = finished {
-        report.tries = found.shrinking.tries;
-        report.stages = found.shrinking.stages;
-        report.counterexample =
-            Some(CounterexampleReport::new(&found.scenario, &found.file, observer));
+    /// Builds the report of a failed run, without its counterexample.
+    fn new(scenario: &AnyScenario, failure: &Failure) -> FailureReport {
+        // The file of a stall counts the starts of nodes as steps.
+        let starts = if failure.stalls { 0 } else { initial_step_count(&failure.trace) };
+        FailureReport {
+            run: failure.run,
+            invariant: failure.violation.invariant.clone(),
+            reason: scenario.reason_of(&failure.violation),
+            alike: failure.alike,
+            seed: failure.seed,
+            plan: describe_plan(scenario, &failure.plan),
+            toml: scenario.runs_programs().then(|| failure.plan.to_toml()),
+            steps: failure.trace.len() - starts,
+            tries: 0,
+            stages: Vec::new(),
+            counterexample: None,
+        }
     }
-    report
+
+    pub(crate) fn with_counterexample(
+        mut self,
+        finished: Option<Finished>,
+        observer: &dyn Observer,
+    ) -> FailureReport {
+        if let Some(found) = finished {
+            self.tries = found.shrinking.tries;
+            self.stages = found.shrinking.stages;
+            self.counterexample =
+                Some(CounterexampleReport::new(&found.scenario, &found.file, observer));
+        }
+        self
+    }
 }
 
 /// A counterexample with its rendered trace.

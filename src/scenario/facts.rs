@@ -75,7 +75,7 @@ pub enum PropertyStatus {
 
 /// The [tail runs](crate::simulate::Sampler) that a simulation added to the requested runs. Its
 /// [`Tally`](crate::simulate::Tally) does not include them.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, serde::Serialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, serde::Serialize, serde::Deserialize)]
 #[non_exhaustive]
 pub struct TailRuns {
     /// The number of tail runs.

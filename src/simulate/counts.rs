@@ -1,145 +1,149 @@
-//! What runs count besides their [`Outcome`](super::Outcome): the faults and goals of programs, known
+//! What runs count besides their [`Tally`](super::Tally): the faults and goals of programs, known
 //! violations, and the lengths of their phases.
 
 use std::collections::BTreeMap;
 
+use serde::{Deserialize, Serialize};
+
 use crate::scenario::facts::ProgramCounts;
 use crate::scenario::verdict::Omission;
-use crate::simulate::{Plans, ProgramFault};
+use crate::simulate::{Fault, Plans};
 use crate::util::words::pluralize;
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(super) enum Counter {
-    Holds,
-    Stalls,
-    FullRuns,
-    ShortenedRuns,
+/// What a run or a campaign counts besides its [`Tally`](super::Tally).
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+#[non_exhaustive]
+pub struct Counts {
+    /// Holds that have delayed data.
+    pub holds: u64,
+    /// Threads that have stalled.
+    pub stalls: u64,
+    /// Runs of programs that had their full time to settle.
+    pub full_runs: u64,
+    /// Runs of programs that ended as soon as operations succeeded again.
+    pub shortened_runs: u64,
     /// Failover runs that ran out of steps before their outages were over.
-    CutOffFailovers,
+    pub cut_off_failovers: u64,
     /// Runs of full length whose faults had to stop early.
-    ShortenedFaultPhases,
+    pub shortened_fault_phases: u64,
     /// Runs of a check whose faults have stopped early for its budget.
-    SpentAllowances,
+    pub spent_allowances: u64,
     /// Clock ticks after which nothing was checked.
-    SkippedTicks,
+    pub skipped_ticks: u64,
     /// Runs that could not test the progress goal, because no request was left.
-    ExcusedRuns,
-    /// Rounds that have no other runs.
-    ExcusedRounds,
+    pub excused_runs: u64,
+    /// Requested runs of which that is true, as it is of the runs that follow them.
+    pub excused_rounds: u64,
     /// Runs that were stuck, although the state of a node still changed.
-    ChangingStalls,
-    /// These five are maxima, in microseconds.
-    LongestFaultPhase,
-    LongestOutage,
-    LongestPartition,
-    LongestRecovery,
-    /// The time from the end of faults to the progress goal.
-    SlowestProgress,
-    /// Runs in which a program has declared the goal of this name, and those that reached it.
-    Declared(&'static str),
-    Reached(&'static str),
-    /// Runs that ended at the known violation of this name.
-    Known(&'static str),
+    pub changing_stalls: u64,
+    /// The longest fault phase.
+    pub longest_fault_phase_micros: u64,
+    /// The longest crash or pause of a program.
+    pub longest_outage_micros: u64,
+    /// The longest partition of programs.
+    pub longest_partition_micros: u64,
+    /// The longest extended time that a run was given for its progress goal.
+    pub longest_recovery_micros: u64,
+    /// The longest time from the end of faults to the progress goal.
+    pub slowest_progress_micros: u64,
+    /// The goals that programs have declared, each with the number of requested runs that reached it.
+    pub declared_goals: BTreeMap<String, u64>,
+    /// The known violations that have occurred, each with the number of runs that it ended.
+    pub known: BTreeMap<String, u64>,
 }
-
-/// The value of a counter.
-#[derive(Clone, Copy, PartialEq, Debug, Default)]
-pub(super) struct Count {
-    /// The number of rounds that have contributed. It is 0 until they are added to a campaign.
-    pub(super) rounds: u64,
-    pub(super) total: u64,
-}
-
-/// The counters of a run, a round or a campaign that are not 0.
-#[derive(Clone, PartialEq, Debug, Default)]
-pub(super) struct Counts(pub(super) BTreeMap<Counter, Count>);
 
 impl Counts {
-    pub(super) fn get(&self, counter: Counter) -> Count {
-        self.0.get(&counter).copied().unwrap_or_default()
-    }
-
-    pub(super) fn add(&mut self, counter: Counter, total: u64) {
-        if total > 0 {
-            self.combine(counter, Count { rounds: 0, total });
-        }
-    }
-
     /// Adds a run to its round, or a shard to its campaign.
     pub(super) fn merge(&mut self, other: &Counts) {
-        other.0.iter().for_each(|(counter, count)| self.combine(*counter, *count));
-    }
+        // No `..`, so that a new field is a compile error here.
+        let Counts {
+            holds,
+            stalls,
+            full_runs,
+            shortened_runs,
+            cut_off_failovers,
+            shortened_fault_phases,
+            spent_allowances,
+            skipped_ticks,
+            excused_runs,
+            excused_rounds,
+            changing_stalls,
+            longest_fault_phase_micros,
+            longest_outage_micros,
+            longest_partition_micros,
+            longest_recovery_micros,
+            slowest_progress_micros,
+            declared_goals,
+            known,
+        } = other;
+        self.holds += holds;
+        self.stalls += stalls;
+        self.full_runs += full_runs;
+        self.shortened_runs += shortened_runs;
+        self.cut_off_failovers += cut_off_failovers;
+        self.shortened_fault_phases += shortened_fault_phases;
+        self.spent_allowances += spent_allowances;
+        self.skipped_ticks += skipped_ticks;
+        self.excused_runs += excused_runs;
+        self.excused_rounds += excused_rounds;
+        self.changing_stalls += changing_stalls;
 
-    pub(super) fn add_round(&mut self, round: &Counts) {
-        for (counter, count) in &round.0 {
-            self.combine(*counter, Count { rounds: 1, ..*count });
+        raise(&mut self.longest_fault_phase_micros, *longest_fault_phase_micros);
+        raise(&mut self.longest_outage_micros, *longest_outage_micros);
+        raise(&mut self.longest_partition_micros, *longest_partition_micros);
+        raise(&mut self.longest_recovery_micros, *longest_recovery_micros);
+        raise(&mut self.slowest_progress_micros, *slowest_progress_micros);
+
+        for (sums, more) in [(&mut self.declared_goals, declared_goals), (&mut self.known, known)] {
+            more.iter().for_each(|(name, runs)| *sums.entry(name.clone()).or_default() += runs);
         }
     }
 
-    fn combine(&mut self, counter: Counter, count: Count) {
-        let sum = self.0.entry(counter).or_default();
-        sum.rounds += count.rounds;
-        sum.total = match counter {
-            Counter::LongestFaultPhase
-            | Counter::LongestOutage
-            | Counter::LongestPartition
-            | Counter::LongestRecovery
-            | Counter::SlowestProgress => sum.total.max(count.total),
-            _ => sum.total + count.total,
-        };
+    /// Adds a round to its campaign, in which it reaches each goal at most once.
+    pub(super) fn add_round(&mut self, round: &Counts) {
+        let mut round = round.clone();
+        round.declared_goals.values_mut().for_each(|runs| *runs = (*runs).min(1));
+        self.merge(&round);
     }
 
     pub(super) fn programs(&self) -> ProgramCounts {
-        let total = |counter| self.get(counter).total;
         ProgramCounts {
-            holds: total(Counter::Holds),
-            stalls: total(Counter::Stalls),
-            full_runs: total(Counter::FullRuns),
-            shortened_runs: total(Counter::ShortenedRuns),
-            longest_outage_micros: total(Counter::LongestOutage),
-            longest_partition_micros: total(Counter::LongestPartition),
+            holds: self.holds,
+            stalls: self.stalls,
+            full_runs: self.full_runs,
+            shortened_runs: self.shortened_runs,
+            longest_outage_micros: self.longest_outage_micros,
+            longest_partition_micros: self.longest_partition_micros,
         }
-    }
-
-    /// Returns each declared goal, with the number of rounds that reached it.
-    pub(super) fn declared_goals(&self) -> impl Iterator<Item = (&'static str, u64)> {
-        self.0.keys().filter_map(|counter| match *counter {
-            Counter::Declared(name) => Some((name, self.get(Counter::Reached(name)).rounds)),
-            _ => None,
-        })
-    }
-
-    /// Returns each known violation that has occurred, with the number of runs that it ended.
-    pub(super) fn known(&self) -> impl Iterator<Item = (&'static str, u64)> {
-        self.0.iter().filter_map(|(counter, count)| match *counter {
-            Counter::Known(name) => Some((name, count.total)),
-            _ => None,
-        })
     }
 
     /// Returns what the runs of programs were asked to do, and did not.
     pub(super) fn omission(&self, plans: &Plans) -> Option<Omission> {
-        let ProgramCounts { holds, stalls, full_runs, shortened_runs, .. } = self.programs();
-        if shortened_runs > 0 && full_runs == 0 {
+        if self.shortened_runs > 0 && self.full_runs == 0 {
             let why = "only shortened runs got to their end, so progress never had its full time";
             return Some(Omission::Unchecked(why.to_string()));
         }
-        if let runs @ 1.. = self.get(Counter::CutOffFailovers).total {
+        if self.cut_off_failovers > 0 {
             return Some(Omission::Unchecked(format!(
                 "{} had too many steps to finish the long faults; let clients sleep longer, or \
                  lower `longest_fault`",
-                pluralize(runs, "failover run")
+                pluralize(self.cut_off_failovers, "failover run")
             )));
         }
         let Plans::Given(plan) = plans else { return None };
-        let mut faults = plan.faults.iter().filter_map(|timed| timed.fault.program_fault());
-        let why = faults.find_map(|fault| match fault {
-            ProgramFault::Hold { .. } if holds == 0 => Some("no data arrives during a hold"),
-            ProgramFault::Stall { .. } if stalls == 0 => {
+        let why = plan.faults.iter().find_map(|timed| match timed.fault {
+            Fault::Hold { .. } if self.holds == 0 => Some("no data arrives during a hold"),
+            Fault::Stall { .. } if self.stalls == 0 => {
                 Some("no thread makes the call of a stall in time")
             }
             _ => None,
         })?;
         Some(Omission::FaultNotInjected(why.to_string()))
     }
+}
+
+/// Raises a maximum to `value`, if that is greater.
+pub(super) fn raise(maximum: &mut u64, value: u64) {
+    *maximum = value.max(*maximum);
 }

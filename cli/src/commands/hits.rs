@@ -64,10 +64,11 @@ pub(super) fn hits(session: &mut Session<'_>, bugs: &Bugs, path: &Path) -> Resul
             let campaign = Campaign {
                 only: Some(bug.invariant.to_string()),
                 keep_going: true,
+                keeps: 0,
                 first: runs,
                 ..Campaign::new(INITIAL_RUNS.max(runs / 2).min(bugs.runs - runs), bugs.seed)
             };
-            // A shard counts its failures without recording them.
+            // With `keeps: 0`, a shard counts its failures without recording them.
             let (results, _) =
                 model.run_shard(&request(bug), &campaign, &mut |_| {}, &mut watcher)?;
             runs += results.runs;

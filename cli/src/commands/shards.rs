@@ -14,7 +14,7 @@ use splitbrain::{Evidence, Omission, Violation};
 
 use super::CheckOutput;
 use crate::arguments::{CampaignFlags, SimulationFlags};
-use crate::campaign_file::{CampaignFile, ShardResults};
+use crate::campaign_file::{CampaignFile, ShardResults, System};
 use crate::files::read_input;
 use crate::print::{Page, count, quantity};
 use crate::progress::{Stopwatch, Watcher};
@@ -93,13 +93,18 @@ pub(super) fn run(
     };
     let mut writer =
         Writer { watcher, write: &write, clock: &clock, due: 0.0, write_result: Ok(()) };
-    let result = model.run_shard_with(
-        request,
-        &part,
-        sampler,
-        &mut |digest| digests.borrow_mut().push(digest),
-        &mut writer,
-    );
+    // The shard of another revision is only shown.
+    let conflict = part.from.as_ref().and_then(|saved| saved.revision_conflict());
+    let result = match (&part.from, &conflict) {
+        (Some(saved), Some(why)) => Ok((CampaignState::clone(saved), Some(why.clone()))),
+        _ => model.run_shard_with(
+            request,
+            &part,
+            sampler,
+            &mut |digest| digests.borrow_mut().push(digest),
+            &mut writer,
+        ),
+    };
     drop(writer.watcher);
     writer.write_result?;
     let (mut results, stopped) = result.map_err(|error| match part.from {
@@ -112,7 +117,7 @@ pub(super) fn run(
     let checks_progress =
         progress.is_some_and(|(goal, ..)| campaign.only.as_ref().is_none_or(|only| *only == goal));
     let mut unchecked = unchecked_runs(&results, checks_progress);
-    if session.runs_programs() {
+    if session.runs_programs() && conflict.is_none() {
         // A shard does not replay its failures, and only one that repeats is a violation.
         for kept in std::mem::take(&mut results.kept) {
             let single = Campaign { first: kept.run, runs: 1, from: None, ..part.clone() };
@@ -140,7 +145,7 @@ pub(super) fn run(
     let state = match code {
         exit::HOLDS => "done",
         exit::VIOLATED => "violated",
-        _ if stopped.is_some() => "unfinished",
+        _ if stopped.is_some() && conflict.is_none() => "unfinished",
         _ => "inconclusive",
     };
     let mut page = Page::new(session.colour);
@@ -170,13 +175,16 @@ pub(super) fn run(
         );
     }
     if let Some(reason) = &stopped {
-        page.row("stopped", &format!("{reason}; run the same command to resume"));
+        let advice = if conflict.is_some() { "" } else { "; run the same command to resume" };
+        page.row("stopped", &format!("{reason}{advice}"));
     }
     page.row("why", &unchecked.join("; "));
     page.unwrapped_row("saved", &format!("{file_name}, for --merge"));
+    let first = results.kept.into_iter().next();
+    let failure = first.map(|kept| DistinctFailure { plan: None, counterexample: None, ..kept });
     let value = json!({
         "shard": shard, "first_run": part.first, "asked": part.runs, "runs": results.runs,
-        "failures": results.failures, "failure": results.kept.first(), "stopped": stopped,
+        "failures": results.failures, "failure": failure, "stopped": stopped,
         "unchecked": unchecked, "saved": file_name.to_string(), "exit_code": code, "paced": paced,
         "tail": tail,
     });
@@ -226,35 +234,27 @@ impl Observer for Writer<'_> {
     }
 
     fn keep(&mut self, results: &dyn Fn() -> CampaignState, last: bool) {
-        let start = self.clock.seconds();
-        if last || start >= self.due {
-            self.write_result = (self.write)(results());
+        if last || self.clock.seconds() >= self.due {
+            // This may record a failure, which must not delay the next write.
+            let results = results();
+            let start = self.clock.seconds();
+            self.write_result = (self.write)(results);
             // The file grows with each run. Spend at most 2 % of the time writing it.
             self.due = start + ((self.clock.seconds() - start) * 50.0).max(2.0);
         }
     }
 }
 
-/// Merges the shards of `--merge`, if any, into the state that `campaign` resumes from.
+/// Merges the shards of `--merge`, if any, into the state that `campaign` resumes from. Returns
+/// what they checked, if they have another revision.
 pub(super) fn merge(
     session: &mut Session<'_>,
     model: &dyn AnyModel,
     request: &Request,
     campaign: &mut Campaign,
     flags: &CampaignFlags,
-) -> Result<(), CliError> {
+) -> Result<Option<System>, CliError> {
     let parts = read_all(session, model, request, campaign, flags.sampler(), &flags.merge)?;
-    let mut report_missing = |kind: &str, has_kind: fn(&CampaignState) -> bool| {
-        if parts.values().any(|(_, part)| has_kind(&part.results)) {
-            for (file_name, _) in parts.values().filter(|(_, part)| !has_kind(&part.results)) {
-                session.eprintln(&format!(
-                    "{file_name} was begun by an earlier release, and has no {kind} runs"
-                ));
-            }
-        }
-    };
-    report_missing("paced", |results| results.paced().is_some());
-    report_missing("tail", |results| results.tail().is_some());
     let shards = parts.values().next().map_or(0, |(_, part)| part.shard.of);
     let mut gaps = Vec::new();
     for number in 1..=shards {
@@ -285,7 +285,10 @@ pub(super) fn merge(
         }
     }
     if gaps.is_empty() {
-        return Ok(());
+        let revision = campaign.from.as_ref().map(|merged| merged.revision);
+        let other = revision.filter(|revision| *revision != CampaignState::REVISION);
+        let mut parts = parts.into_values().map(|(_, part)| part);
+        return Ok(parts.find(|part| Some(part.results.revision) == other).map(|part| part.system));
     }
     if gaps.len() > MAX_GAPS {
         let more = gaps.split_off(MAX_GAPS).len();

@@ -97,7 +97,7 @@ pub(super) fn simulate_scenario(
         }
         return shards::run(session, model, &request, &campaign, shard, path, simulate);
     }
-    shards::merge(session, model, &request, &mut campaign, &simulate.long)?;
+    let merged = shards::merge(session, model, &request, &mut campaign, &simulate.long)?;
     let tries = simulate.shrink_tries.unwrap_or(Effort::default().tries);
     let effort = (!simulate.no_shrink).then(|| Effort { tries, ..Effort::default() });
     warn_of_omitted_fault(session, model, &request, &campaign);
@@ -112,8 +112,11 @@ pub(super) fn simulate_scenario(
         let name = file_name(model.name(), &request.scenario, "announced");
         AnnouncedPlan::new(save_flags.save.as_ref(), name, programs.command(session.program))
     });
-    let (result, file_error) =
+    let (mut result, file_error) =
         run_campaign(session, model, &request, &campaign, effort, flags, &mut watcher)?;
+    if let Some(system) = merged {
+        result.0 = system.apply_to(result.0);
+    }
     let is_assumed = has_saved_runs && result.0.verdict.holds() && session.programs.is_none();
     let asked = CampaignRequest { model, request: &request, campaign: &campaign };
     let output = save_and_format(session, asked, result, watcher, Some(simulate), save_flags)?;
@@ -226,19 +229,13 @@ fn run_campaign(
     watcher: &mut Watcher,
 ) -> Result<(CampaignReport, Option<CliError>), CliError> {
     let sampler = flags.sampler();
-    let from_saved = |report, campaign: &Campaign| {
-        let paced = campaign.from.as_ref().and_then(|saved| saved.paced()).unwrap_or_default();
-        let mut facts = Facts::from_text(model.bounds(request, Engine::Simulate)?, &report);
-        facts.tail = campaign.from.as_ref().and_then(|saved| saved.tail()).unwrap_or_default();
-        Ok::<_, Error>((report, paced, facts))
-    };
     let Some(path) = &flags.campaign else {
         watcher.run_for(flags.for_time, Duration::ZERO);
         let report = match model.simulate_with(request, campaign, sampler, effort, watcher) {
             // Merged shards whose runs cannot be repeated can still be reported.
-            Err(Error::Scenario(reason)) if campaign.from.is_some() => model
-                .report_saved(request, campaign, &reason, watcher)
-                .and_then(|report| from_saved(report, campaign)),
+            Err(Error::Scenario(reason)) if campaign.from.is_some() => {
+                model.report_saved(request, campaign, &reason, effort, watcher)
+            }
             report => report,
         };
         return Ok((report?, None));
@@ -262,7 +259,7 @@ fn run_campaign(
     let campaign = Campaign { from: Some(Box::new(results)), ..campaign.clone() };
     watcher.run_for(flags.for_time, elapsed);
     let (campaign_file, reason) = match changes {
-        Some(changes) => (campaign_file, format!("{changes}; name another file to start over")),
+        Some(changes) => (campaign_file, changes),
         None => {
             watcher.save_to(campaign_file);
             let report = model.simulate_with(request, &campaign, sampler, effort, watcher);
@@ -274,9 +271,12 @@ fn run_campaign(
         }
     };
     // The campaign cannot resume, but its results so far can still be reported.
-    match model.report_saved(request, &campaign, &reason, watcher) {
+    match model.report_saved(request, &campaign, &reason, effort, watcher) {
         Err(Error::Scenario(reason)) => Err(campaign_file.invalid(&reason)),
-        report => Ok((from_saved(system.apply_to(report?), &campaign)?, None)),
+        report => {
+            let (report, paced, facts) = report?;
+            Ok(((system.apply_to(report), paced, facts), None))
+        }
     }
 }
 

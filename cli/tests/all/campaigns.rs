@@ -4,6 +4,7 @@
 use std::path::Path;
 
 use serde_json::Value;
+use splitbrain::simulate::CampaignState;
 use test_support::files::read_text;
 use test_support::golden::{golden, line_with, pin, pin_case, pin_lines};
 
@@ -168,9 +169,10 @@ fn foreign_and_damaged_campaign_files_are_rejected() {
         valid[..valid.find("\"books\"").expect("the results")].to_string(),
         "{}".to_string(),
         edited("splitbrain-campaign", "diary"),
-        edited("\"version\": 1", "\"version\": 9"),
+        edited("\"version\": 2", "\"news\": 1, \"version\": 3"),
+        edited("\"version\": 2", "\"version\": 0"),
         edited("\"runs\": 50", "\"runs\": \"many\""),
-        edited("\"failures\": 0", "\"failures\": 9"),
+        edited("\"release\":", "\"failures\": 9, \"release\":"),
         edited("\"digest\": \"", "\"digest\": \"no"),
     ] {
         std::fs::write(&path, text).expect("a file");
@@ -260,8 +262,7 @@ fn campaign_files_of_the_first_release_still_open() {
     let fixtures = Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/campaigns"));
     let folder = dir();
     let script = read_text(fixtures.join("asked.txt"));
-    // Only the last one resumes. The other models have gained invariants, and their clients now ask at once.
-    let cases = [3, 1, 0];
+    let cases = [3, 1, 3];
     let (merge, resumes): (Vec<&str>, Vec<&str>) =
         script.lines().partition(|line| line.contains("--merge"));
     let merge =
@@ -279,6 +280,7 @@ fn campaign_files_of_the_first_release_still_open() {
         let arguments = format!("{command} {} --details --no-save --no-progress", path.display());
         let (exit_code, out, err) = as_uninterrupted(super::splitbrain(&arguments));
         assert_eq!((exit_code, err.as_str()), (code, ""), "{command_line}: {out}");
+        assert_eq!(read_text(&path), campaign_file, "{command_line}: the file is unchanged");
         let campaign_file = parse_json(&campaign_file);
         let digest = campaign_file["books"]["digest"].as_str().expect("its fingerprint");
         assert!(out.contains(digest), "{command_line}: {out}");
@@ -300,34 +302,96 @@ fn a_resumed_or_merged_campaign_says_what_it_assumes() {
     assert!(notes("--merge DIR/1.json").contains(&resumed));
 }
 
-/// e3a112b7 wrote the file with eight runs, and 4fd592d5 continues it to this fingerprint.
 #[test]
-fn a_campaign_that_began_without_shifting_partitions_continues_without_them() {
+fn a_campaign_of_an_earlier_revision_reports_its_runs_and_names_its_release() {
     let folder = dir();
-    let path = folder.path().join("commit.json");
-    std::fs::write(&path, include_str!("../campaigns/two-phase-commit-e3a112b7.json"))
-        .expect("a copy");
-    let has_old_runs = |flags: &str| {
-        let (code, out, err) =
-            super::splitbrain(&format!("simulate two_phase_commit --runs 100 --json {flags}"));
-        assert_eq!(code, 0, "{out}{err}");
-        parse_json(&out)["digest"] == "0d7c8652cc067551"
-    };
-    assert!(has_old_runs(&format!("--campaign {}", path.display())));
-    assert!(!has_old_runs("--no-save"));
+    let path = folder.path().join("campaign.json");
+    for (model, saved) in [
+        ("two_phase_commit", include_str!("../campaigns/two-phase-commit-e3a112b7.json")),
+        ("lock", include_str!("../campaigns/lock-be6c65e9.json")),
+    ] {
+        std::fs::write(&path, saved).expect("a copy");
+        let arguments = format!("simulate {model} --runs 100 --json --campaign {}", path.display());
+        let (code, out, err) = super::splitbrain(&arguments);
+        assert_eq!(code, 3, "{out}{err}");
+
+        let (report, books) = (parse_json(&out), &parse_json(saved)["books"]);
+        for key in ["runs", "digest", "tally", "goals", "virtual_micros"] {
+            assert_eq!(report[key], books[key], "{model}: {key}");
+        }
+        assert_eq!(report["paced"]["runs"], books["marks"]["(paced runs)"][0]);
+        assert!(out.contains("splitbrain 0.1.1"), "{out}");
+        assert_eq!(read_text(&path), saved);
+    }
 }
 
-/// be6c65e9 wrote the file with four runs.
 #[test]
-fn a_campaign_whose_idle_clocks_did_not_tick_reports_its_runs_and_does_not_continue() {
+fn a_campaign_of_format_1_and_of_this_revision_continues() {
     let folder = dir();
-    let (path, saved) =
-        (folder.path().join("lock.json"), include_str!("../campaigns/lock-be6c65e9.json"));
+    let path = folder.path().join("campaign.json");
+    let saved = include_str!("../../../.ci/saved/campaigns/kept.json");
     std::fs::write(&path, saved).expect("a copy");
-    let (code, out, err) =
-        super::splitbrain(&format!("simulate lock --runs 12 --json --campaign {}", path.display()));
-    assert_eq!(code, 3, "{out}{err}");
-    assert_eq!(parse_json(&out)["runs"], 4);
-    assert!(out.contains("advanced a clock only when a handler read it"), "{out}");
-    assert_eq!(read_text(&path), saved);
+    let command = "simulate lock --bug no-fencing --keep-going --no-shrink --no-save --json";
+    let assert_resumes = |runs: u64| {
+        let whole = super::splitbrain(&format!("{command} --runs {runs}"));
+        let arguments = format!("{command} --runs {runs} --campaign {}", path.display());
+        assert_eq!(super::splitbrain(&arguments), whole);
+    };
+
+    assert_resumes(40);
+    assert_eq!(read_text(&path), saved, "it has no new runs");
+    assert_resumes(50);
+    let file = parse_json(&read_text(&path));
+    assert_eq!((&file["version"], &file["books"]["runs"]), (&2.into(), &50.into()));
+    assert!(file["books"]["kept"][0]["counterexample"].is_string());
+    assert_resumes(60);
+}
+
+#[test]
+fn the_checksum_of_a_shard_of_format_1_is_verified() {
+    let folder = dir();
+    let first = include_str!("../../../.ci/saved/campaigns/shard-1.json");
+    let second = include_str!("../../../.ci/saved/campaigns/shard-2.json");
+    let [one, two] = ["1", "2"].map(|name| folder.path().join(name));
+    std::fs::write(&two, second).expect("a copy");
+    let command = "simulate paxos --runs 10 --no-save --json";
+    let merge = |first: &str| {
+        std::fs::write(&one, first).expect("a copy");
+        super::splitbrain(&format!("{command} --merge {} {}", one.display(), two.display()))
+    };
+    assert_eq!(merge(first).1, super::splitbrain(command).1);
+    assert_eq!(merge(&first.replace("\"steps\": 1428", "\"steps\": 1429")).0, 2);
+}
+
+#[test]
+fn another_revision_shows_and_saves_the_stored_failures() {
+    let folder = dir();
+    let path = folder.path().join("campaign.json");
+    let command = "simulate toy --bug always-grants --keep-going --campaign DIR/campaign.json";
+    let found = run_json(folder.path(), &format!("{command} --runs 20 --no-shrink --no-save"));
+    let mut file = parse_json(&read_text(&path));
+    for revision in [CampaignState::REVISION - 1, CampaignState::REVISION + 1] {
+        file["books"]["revision"] = revision.into();
+        file["books"]["release"] = "7.8.9".into();
+        std::fs::write(&path, file.to_string()).expect("written");
+
+        let shown = run_json(folder.path(), &format!("{command} --runs 40 --no-shrink --no-save"));
+        assert_eq!((&shown["runs"], &shown["failure"]), (&found["runs"], &found["failure"]));
+        assert!(shown["untested"].to_string().contains("splitbrain 7.8.9"), "{shown}");
+        let shrunk = run_json(folder.path(), &format!("{command} --runs 40 --save DIR/out"));
+        let saved = shrunk["saved"].as_str().expect("a counterexample");
+        assert_eq!(run(folder.path(), &format!("replay {saved}")).0, 1);
+        assert_eq!(read_text(&path), file.to_string());
+    }
+}
+
+#[test]
+fn a_shard_stores_the_steps_of_its_failure() {
+    let folder = dir();
+    let command = "simulate toy --bug always-grants --runs 5 --no-shrink --no-save";
+    run(folder.path(), &format!("{command} --shard 1/1 --campaign DIR/1"));
+    let kept = &parse_json(&read_text(folder.path().join("1")))["books"]["kept"][0];
+    let found = run_json(folder.path(), command);
+    assert!(kept["plan"].is_object() && kept["counterexample"].is_string(), "{kept}");
+    assert_eq!(kept["counterexample"], found["failure"]["counterexample"]["file"]);
 }

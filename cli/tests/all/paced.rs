@@ -78,20 +78,6 @@ fn tail_runs_are_counted_separately_and_selected_by_number() {
 }
 
 #[test]
-fn an_old_campaign_continues_without_paced_runs() {
-    let dir = tempdir().expect("a folder");
-    let timed = report(dir.path(), "clocks --runs 30 --sampler timed");
-    for flag in ["", "--sampler timed"] {
-        std::fs::write(dir.path().join("old"), include_str!("../campaigns/clocks.json"))
-            .expect("a copy");
-        let resumed = report(dir.path(), &format!("clocks --runs 30 --campaign DIR/old {flag}"));
-        assert_eq!(resumed["paced"], timed["paced"]);
-        // The timed runs of the releases without shifting partitions have this fingerprint.
-        assert_eq!(resumed["digest"], "a9c03c572a269a05");
-    }
-}
-
-#[test]
 fn a_campaign_is_not_resumed_with_another_sampler() {
     let flags = ["", "--sampler timed", "--sampler paced", "--sampler tail", "--sampler no-tail"];
     for original in flags {

@@ -24,7 +24,8 @@ fn run_shards(dir: &Path, campaign: &str, shards: u16) -> String {
     (1..=shards).rev().fold("--merge".to_string(), |flag, k| {
         let args = format!("{campaign} --shard {k}/{shards} --campaign DIR/{k}");
         let (code, out, err) = simulate(dir, &args);
-        let has_failed = parse_json(&read_text(dir.join(k.to_string())))["books"]["failures"] != 0;
+        let has_failed =
+            parse_json(&read_text(dir.join(k.to_string())))["books"]["failures"].is_u64();
         assert_eq!(code, u8::from(has_failed), "{args}: {out}{err}");
         format!("{flag} DIR/{k}")
     })

@@ -127,7 +127,19 @@ impl Test {
         let invalid =
             |reason: String| FileError::Unknown { place: path.display().to_string(), why: reason };
         let hint = "generate the tests again (`splitbrain gen-tests`)";
-        let test: Test = serde_json::from_str(&read(path)?).map_err(|error| {
+        let text = read(path)?;
+        // A newer format may have other fields.
+        if let Ok(json) = serde_json::from_str::<Json>(&text)
+            && json["format"] == FORMAT
+            && let Some(version) = json["version"].as_u64().filter(|it| *it > u64::from(VERSION))
+        {
+            return Err(invalid(format!(
+                "it is from a newer release of splitbrain: it has format version {version}, and this \
+                 program reads version {VERSION}; upgrade, or {hint}"
+            )));
+        }
+
+        let test: Test = serde_json::from_str(&text).map_err(|error| {
             if is_too_deep(&error) {
                 invalid(too_deep())
             } else {

@@ -69,8 +69,8 @@ impl AbandonedRound {
 
     /// Counts the round in totals that are no longer saved, since resuming must repeat it.
     pub(super) fn count_in(&self, totals: &mut CampaignTotals) {
-        totals.counts.add_round(&self.counts);
         let results = &mut totals.results;
+        results.counts.add_round(&self.counts);
         results.runs += 1;
         results.tally.add(&self.tally);
         results.virtual_micros = (results.elapsed() + self.lasted).as_micros();

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use splitbrain_invariants::interrupt::Interrupt;
 
-use crate::observer::{Observer, Progress};
+use crate::observer::{Observer, Progress, grace_for};
 use crate::scenario::facts::{Note, TailRuns};
 use crate::scenario::{DETERMINISTIC, Failure};
 use crate::simulate::campaign::abandoned::{self, Unfinished};
@@ -18,7 +18,6 @@ use crate::simulate::campaign::runner::{Round, Runner};
 use crate::simulate::campaign::sampler::{PacedRuns, RunId};
 use crate::simulate::campaign::totals::CampaignTotals;
 use crate::simulate::campaign::{Campaign, FailedRun, Simulation, Until};
-use crate::simulate::counts::Counter;
 use crate::system::untested::{checked_monitors, untested};
 use crate::system::untyped::AnyScenario;
 use crate::util::words;
@@ -130,7 +129,7 @@ impl CampaignTotals {
                 self.add(&round);
                 let violation = round.outcome.failure.as_ref();
                 let is_new =
-                    violation.is_some_and(|violation| kinds.record(round.entry.run, violation, 1));
+                    violation.is_some_and(|violation| kinds.record(&round.entry, violation));
                 on_round(round, is_new);
                 if campaign.is_over(&self.results) {
                     break;
@@ -142,7 +141,7 @@ impl CampaignTotals {
                 timers if is_resumed => self.timers.continue_with(&timers),
                 timers => self.timers = timers,
             }
-            observer.keep(&|| self.to_save(kinds), false);
+            self.offer(runner, kinds, observer, false);
             if campaign.is_over(&self.results) {
                 break;
             }
@@ -162,8 +161,24 @@ impl CampaignTotals {
                 ));
             }
         }
-        observer.keep(&|| self.to_save(kinds), true);
+        self.offer(runner, kinds, observer, true);
         stopped
+    }
+
+    /// Lets the observer save the state. Only if it does are the steps of the failures written.
+    fn offer(
+        &self,
+        runner: &Runner<'_>,
+        kinds: &FailureKinds,
+        observer: &mut dyn Observer,
+        is_last: bool,
+    ) {
+        let interrupt = observer.interrupt(grace_for(runner.prepared.scenario));
+        let state = || {
+            kinds.write_files(runner, &interrupt);
+            self.to_save(kinds)
+        };
+        observer.keep(&state, is_last);
     }
 
     /// Returns the result of a finished campaign.
@@ -198,7 +213,8 @@ impl CampaignTotals {
             add_note(format!("the remaining runs were not made: {why}"));
         }
         for known in scenario.known_violations() {
-            add_note(known.describe(self.counts.get(Counter::Known(known.name())).total, None));
+            let runs = results.counts.known.get(known.name()).copied().unwrap_or(0);
+            add_note(known.describe(runs, None));
         }
         for failure in failure.iter().chain(&others) {
             if !failure.replays && !failure.stalls && failure.violation.invariant != DETERMINISTIC {

@@ -2,7 +2,7 @@
 
 use crate::protocol::Span;
 use crate::scenario::facts::Note;
-use crate::simulate::counts::{Counter, Counts};
+use crate::simulate::counts::Counts;
 use crate::simulate::run::clock_ticks::CHECKED_TICKS;
 use crate::system::untyped::{AnyScenario, TimerUse};
 use crate::util::words::pluralize;
@@ -30,19 +30,18 @@ pub(crate) struct Fitted {
 
 impl Fitted {
     pub(super) fn new(scenario: &AnyScenario, counts: &Counts, timers: TimerUse) -> Fitted {
-        let longest =
-            |counter| Some(Span::micros(counts.get(counter).total)).filter(|it| *it > Span::ZERO);
+        let longest = |micros| (micros > 0).then_some(Span::micros(micros));
         Fitted {
-            fault_phase: longest(Counter::LongestFaultPhase),
+            fault_phase: longest(counts.longest_fault_phase_micros),
             // Programs get extra time for their backoff, which has a note of its own.
-            is_extended: longest(Counter::LongestRecovery).is_some() && !scenario.runs_programs(),
-            slowest_recovery: longest(Counter::SlowestProgress),
+            is_extended: counts.longest_recovery_micros > 0 && !scenario.runs_programs(),
+            slowest_recovery: longest(counts.slowest_progress_micros),
             is_scaled: false,
-            is_shortened: counts.get(Counter::ShortenedFaultPhases).total > 0,
-            spent_allowances: counts.get(Counter::SpentAllowances).total,
-            has_skipped_ticks: counts.get(Counter::SkippedTicks).total > 0,
-            excused_runs: counts.get(Counter::ExcusedRuns).total,
-            has_changing_stall: counts.get(Counter::ChangingStalls).total > 0,
+            is_shortened: counts.shortened_fault_phases > 0,
+            spent_allowances: counts.spent_allowances,
+            has_skipped_ticks: counts.skipped_ticks > 0,
+            excused_runs: counts.excused_runs,
+            has_changing_stall: counts.changing_stalls > 0,
             timers,
         }
     }

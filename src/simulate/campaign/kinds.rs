@@ -1,10 +1,17 @@
 //! Groups failures by kind, so that a campaign keeps distinct ones.
 
+use std::cell::OnceCell;
+
 use serde::{Deserialize, Serialize};
+use splitbrain_invariants::interrupt::Interrupt;
 
 use crate::scenario::Violation;
 use crate::scenario::failure::Failure;
 use crate::scenario::failure::identity::Identity;
+use crate::simulate::campaign::entry::Entry;
+use crate::simulate::campaign::recording::record_failure;
+use crate::simulate::campaign::runner::Runner;
+use crate::simulate::{FailedRun, Plan, Plans};
 use crate::system::untyped::AnyScenario;
 use crate::util::exact;
 
@@ -21,15 +28,39 @@ pub struct DistinctFailure {
     pub reason: String,
     /// The number of failing runs of this kind, including this one.
     pub alike: u64,
+    /// The run's plan. Files of format 1 lack it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub plan: Option<Plan>,
+    /// The run's steps, as the text of a counterexample file, which every later release can replay.
+    /// Only the campaigns of a [catalog's model](crate::catalog::AnyModel) have it, if the run repeats.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub counterexample: Option<String>,
 }
 
 impl DistinctFailure {
+    /// Returns the saved form of a kept failure.
+    fn of(kept: &KeptFailure) -> DistinctFailure {
+        let Violation { invariant, reason } = kept.failure.to_violation();
+        let (plan, counterexample) = (kept.plan.clone(), kept.file.get().cloned().flatten());
+        DistinctFailure {
+            run: kept.run,
+            invariant,
+            reason,
+            alike: kept.alike,
+            plan,
+            counterexample,
+        }
+    }
+
     /// Returns the failure as it was saved, and so without the site of a panic.
     pub(crate) fn failure(&self, scenario: &AnyScenario) -> Failure {
         let (invariant, reason) = (self.invariant.clone(), self.reason.clone());
         Failure::from_violation(scenario, &Violation { invariant, reason })
     }
 }
+
+/// Returns the text of a run's counterexample, which is the work of a later layer.
+pub(crate) type WriteFile = fn(&AnyScenario, &Plans, &FailedRun) -> Option<String>;
 
 /// The kinds of failure that a campaign has seen, up to a limit.
 pub(in crate::simulate) struct FailureKinds<'a> {
@@ -45,6 +76,9 @@ pub(in crate::simulate) struct KeptFailure {
     /// The number of failing runs of this kind, including this one.
     pub(in crate::simulate) alike: u64,
     identity: Identity,
+    plan: Option<Plan>,
+    /// Its counterexample, if it has one. Only a campaign that is saved makes it.
+    file: OnceCell<Option<String>>,
 }
 
 impl FailureKinds<'_> {
@@ -53,42 +87,74 @@ impl FailureKinds<'_> {
         FailureKinds { scenario, max: max.max(1), kept: Vec::new() }
     }
 
-    /// Restores the kinds of a saved campaign. `repeated` has the failures of those of their runs that
-    /// were repeated, in order. Unlike the file, they have the current wording and the site of a panic.
-    pub(in crate::simulate) fn resume(&mut self, saved: &[DistinctFailure], repeated: &[Failure]) {
-        for (index, saved) in saved.iter().enumerate() {
-            let failure =
-                repeated.get(index).cloned().unwrap_or_else(|| saved.failure(self.scenario));
-            self.keep(saved.run, failure, saved.alike);
-        }
+    /// Restores the kinds of a saved campaign.
+    pub(super) fn resume(&mut self, saved: &[DistinctFailure]) {
+        self.kept.extend(saved.iter().map(|saved| {
+            let failure = saved.failure(self.scenario);
+            KeptFailure {
+                run: saved.run,
+                identity: failure.identity(self.scenario),
+                failure,
+                alike: saved.alike,
+                plan: saved.plan.clone(),
+                file: saved.counterexample.clone().map_or_else(OnceCell::new, |it| Some(it).into()),
+            }
+        }));
     }
 
-    /// Records `count` failing runs of one kind, of which `run` is the first. Returns whether it
-    /// was kept as a new kind.
-    pub(in crate::simulate) fn record(&mut self, run: u64, failure: &Failure, count: u64) -> bool {
-        let identity = failure.identity(self.scenario);
-        if let Some(kept) = self.kept.iter_mut().find(|kept| kept.identity.matches(&identity)) {
-            kept.alike += count;
+    /// Replaces a saved failure with that of its repeated run, which has the current wording and the
+    /// site of a panic.
+    pub(super) fn refresh(&mut self, index: usize, entry: Entry, failure: Failure) {
+        let kept = &mut self.kept[index];
+        (kept.identity, kept.failure) = (failure.identity(self.scenario), failure);
+        kept.plan.get_or_insert(entry.plan);
+    }
+
+    /// Records a failing run. Returns whether it was kept as a new kind.
+    pub(super) fn record(&mut self, entry: &Entry, failure: &Failure) -> bool {
+        self.add(KeptFailure {
+            run: entry.run,
+            failure: failure.clone(),
+            alike: 1,
+            identity: failure.identity(self.scenario),
+            plan: Some(entry.plan.clone()),
+            file: OnceCell::new(),
+        })
+    }
+
+    /// Adds later failures of one kind. Returns whether it was kept as a new kind.
+    pub(super) fn add(&mut self, new: KeptFailure) -> bool {
+        if let Some(kept) = self.kept.iter_mut().find(|kept| kept.identity.matches(&new.identity)) {
+            kept.alike += new.alike;
             return false;
         }
 
         let has_room = self.kept.len() < self.max;
         if has_room {
-            self.keep(run, failure.clone(), count);
+            self.kept.push(new);
         }
         has_room
     }
 
-    fn keep(&mut self, run: u64, failure: Failure, alike: u64) {
-        let identity = failure.identity(self.scenario);
-        self.kept.push(KeptFailure { run, failure, alike, identity });
+    /// Makes the counterexamples that are still missing. A shard keeps every kind, but only its first
+    /// ones can be among the first of the campaign.
+    pub(super) fn write_files(&self, runner: &Runner<'_>, interrupt: &Interrupt) {
+        let (Some(write), campaign) = (runner.write_file, runner.campaign) else { return };
+        for kept in self.kept.iter().take(campaign.keeps).filter(|it| it.file.get().is_none()) {
+            let Some(plan) = kept.plan.clone() else { continue };
+            let entry = Entry { seed: campaign.seed, run: kept.run, plan };
+            let file = interrupt.run(|| {
+                let run = record_failure(runner, &entry, &kept.failure, &Interrupt::default());
+                let is_same = run.violation.invariant == kept.failure.invariant;
+                is_same.then(|| write(self.scenario, &campaign.plans, &run))?
+            });
+            if let Ok(file) = file {
+                kept.file.get_or_init(|| file);
+            }
+        }
     }
 
-    pub(in crate::simulate) fn to_save(&self) -> Vec<DistinctFailure> {
-        let to_save = |KeptFailure { run, failure, alike, .. }: &KeptFailure| {
-            let Violation { invariant, reason } = failure.to_violation();
-            DistinctFailure { run: *run, invariant, reason, alike: *alike }
-        };
-        self.kept.iter().map(to_save).collect()
+    pub(super) fn to_save(&self) -> Vec<DistinctFailure> {
+        self.kept.iter().map(DistinctFailure::of).collect()
     }
 }

@@ -5,7 +5,8 @@
 //! - `recording` records a failing run, and `confirmation` decides whether it counts.
 //!   `announcement` reports it before that. `abandoned` counts a run that is inconclusive.
 //! - `entry` has what repeats a run.
-//! - `totals` holds the results and saved state, and `kinds` groups failures.
+//! - `totals` holds the results, and `kinds` groups failures. `state` is their saved form, and
+//!   `format1` reads that of earlier releases.
 //! - `fitted` says how well the runs have fitted the timers.
 //! - `shards` divides a campaign among machines, and `open` leaves its rounds to the default check.
 //! - `rerun` is a saved run, `sequel` has the runs after a failure, and `determinism` checks determinism.
@@ -17,6 +18,7 @@ mod confirmation;
 mod determinism;
 pub(crate) mod entry;
 pub(crate) mod fitted;
+pub(crate) mod format1;
 pub(crate) mod kinds;
 pub(crate) mod open;
 pub(crate) mod pool;
@@ -26,6 +28,7 @@ pub(crate) mod runner;
 pub(crate) mod sampler;
 pub(crate) mod sequel;
 pub(crate) mod shards;
+pub(crate) mod state;
 pub(crate) mod totals;
 
 use std::collections::BTreeMap;
@@ -35,7 +38,6 @@ use splitbrain_invariants::interrupt::Interrupt;
 
 use crate::observer::{Observer, grace_for};
 use crate::protocol::{Protocol, Span, Step};
-use crate::scenario::FaultKinds;
 use crate::scenario::audit::KnownViolation;
 use crate::scenario::facts::{Note, ProgramCounts, TailRuns};
 use crate::scenario::unreplayable::UnreplayableRun;
@@ -44,18 +46,17 @@ use crate::scenario::{self, InvariantKind, Scenario, Violation};
 use crate::simulate::campaign::announcement::Announcement;
 pub(crate) use crate::simulate::campaign::announcement::Preview;
 use crate::simulate::campaign::fitted::Fitted;
-use crate::simulate::campaign::kinds::FailureKinds;
+use crate::simulate::campaign::kinds::{FailureKinds, WriteFile};
 use crate::simulate::campaign::recording::{record_failure, replay_scenario};
 use crate::simulate::campaign::runner::{KnownRun, Round, RunCost, Runner, sampled_plan};
 use crate::simulate::campaign::sampler::{PacedRuns, RunKey, Sampler};
 use crate::simulate::campaign::sequel::Sequel;
-use crate::simulate::campaign::totals::{CampaignState, CampaignTotals, Resumed, chain_digest};
-use crate::simulate::counts::Counter;
+use crate::simulate::campaign::state::CampaignState;
+use crate::simulate::campaign::totals::{CampaignTotals, Resumed, chain_digest};
 use crate::simulate::plan::Plan;
 use crate::simulate::plan::injectable::not_injected;
 use crate::simulate::plan::preset::Plans;
 use crate::simulate::plan::strategy::PlanStrategy;
-use crate::simulate::revision::Revision;
 use crate::simulate::run::PreparedScenario;
 use crate::simulate::run::measures::Measures;
 use crate::simulate::run::outcome::{Outcome, Tally};
@@ -82,7 +83,8 @@ pub struct Campaign {
     pub threads: usize,
     /// Whether to continue after a failing run, to count all failures.
     pub keep_going: bool,
-    /// How many kinds of failure to keep the first run of. At least one is kept.
+    /// How many kinds of failure to keep the first run of. At least one is kept, although with 0
+    /// the saved state lacks its steps.
     pub keeps: usize,
     /// If set, the only invariant that is checked. A panic in a handler is still a failure.
     pub only: Option<String>,
@@ -91,8 +93,8 @@ pub struct Campaign {
     pub twice: bool,
     /// Where the runs' plans come from.
     pub plans: Plans,
-    /// The saved state to resume from. Its runs are not executed again. A campaign that began
-    /// without paced or tail runs continues without them.
+    /// The saved state to resume from. Its runs are not executed again. It must have the current
+    /// [revision](CampaignState::REVISION), and the kinds of run that the campaign makes.
     pub from: Option<Box<CampaignState>>,
 }
 
@@ -128,11 +130,6 @@ impl Campaign {
     /// Returns the campaign with the run numbers of `sampler`.
     pub(crate) fn numbered_for(&self, sampler: Sampler) -> Campaign {
         Campaign { first: sampler.run_number(self.first), ..self.clone() }
-    }
-
-    /// Returns the revision with which the campaign began.
-    fn revision(&self) -> Revision {
-        self.from.as_ref().map_or(Revision::CURRENT, |saved| saved.revision())
     }
 
     /// Returns one past the last run number, or `u64::MAX` if that is not known in advance.
@@ -278,6 +275,8 @@ pub(crate) struct Extras<'a> {
     pub(crate) max_steps: Option<u64>,
     /// If set, the first failure of programs is announced with its steps.
     pub(crate) preview: Option<Preview>,
+    /// If set, the saved state has the steps of its failures.
+    pub(crate) write_file: Option<WriteFile>,
 }
 
 /// Implements [`simulate_with`](crate::simulate::simulate_with).
@@ -285,22 +284,16 @@ pub(crate) fn simulate(
     scenario: &AnyScenario,
     campaign: &Campaign,
     sampler: Sampler,
-    Extras { known, max_steps, preview }: Extras<'_>,
+    Extras { known, max_steps, preview, write_file }: Extras<'_>,
     observer: &mut dyn Observer,
 ) -> Result<Simulation, String> {
     let campaign = &campaign.numbered_for(sampler);
-    if let Some(results) = campaign.from.as_deref()
-        && !scenario.has_explicit_kinds()
-        && !results.as_allowed
-        && !matches!(campaign.plans, Plans::Given(_))
-    {
-        return report_legacy_campaign(scenario, campaign, results, observer);
-    }
     let mut runner = Runner::new(scenario, campaign, sampler)?;
     runner.known.splice(..0, known);
+    runner.write_file = write_file;
     runner.prepared.ends_storms = campaign.from.is_none();
     runner.prepared.max_steps = scenario.simulation.steps.min(max_steps.unwrap_or(u64::MAX));
-    let mut totals = CampaignTotals::new(scenario, campaign);
+    let mut totals = CampaignTotals::new(scenario);
     let mut kinds = FailureKinds::new(scenario, campaign.keeps);
     let mut stopped = None;
     if let Some(results) = &campaign.from
@@ -330,7 +323,7 @@ pub(crate) fn simulate(
         .or_else(|| totals.run_batches(&runner, &mut kinds, on_round, &mut announcement, observer));
     if let Some((entry, violation)) = totals.later_failure.take() {
         totals.results.failures += 1;
-        if kinds.record(entry.run, &violation, 1) {
+        if kinds.record(&entry, &violation) {
             failures.push(record_failure(&runner, &entry, &violation, &interrupt));
         }
     }
@@ -345,14 +338,6 @@ pub(crate) fn simulate(
     if let Some(note) = abandoned.map(|round| round.describe()) {
         simulation.untested.insert(0, note.clone());
         simulation.notes.insert(0, Note::Other(note));
-    }
-    if !runner.lacks.is_empty() {
-        let kinds = runner.lacks.join(", ");
-        let note = format!(
-            "the campaign began without some kinds of run, and continues without them: {kinds}"
-        );
-        simulation.untested.push(note.clone());
-        simulation.notes.push(Note::Other(note));
     }
     let sequel = Sequel::of(campaign, sampler).map(Box::new);
     Ok(Simulation { known, sequel, ..simulation })
@@ -398,28 +383,6 @@ impl Simulation {
     }
 }
 
-/// Reports a campaign saved by an older release, which sampled every basic fault kind if the
-/// scenario named none. It cannot be extended, because new runs would sample differently.
-fn report_legacy_campaign(
-    scenario: &AnyScenario,
-    campaign: &Campaign,
-    results: &CampaignState,
-    observer: &mut dyn Observer,
-) -> Result<Simulation, String> {
-    if !(campaign.is_over(results) || campaign.until == Until::Enough && observer.enough()) {
-        return Err(format!(
-            "its {} sampled every kind of fault, but new runs sample only what the scenario \
-             allows ({}): request no more runs than it has, or name another file",
-            pluralize(results.runs, "run"),
-            scenario.simulated_faults().describe()
-        ));
-    }
-    let mut legacy = scenario.clone();
-    legacy.simulation.kinds = Some(FaultKinds::ALL);
-    legacy.simulation.repeats.get_or_insert(false);
-    simulate(&legacy, campaign, Sampler::Timed, Extras::default(), observer)
-}
-
 /// Implements [`run`](crate::simulate::run()).
 pub(in crate::simulate) fn run(scenario: &AnyScenario, plan: &Plan, seed: u64) -> Outcome {
     let (result, _) = PreparedScenario::new(scenario).execute(
@@ -429,7 +392,7 @@ pub(in crate::simulate) fn run(scenario: &AnyScenario, plan: &Plan, seed: u64) -
         RecordLevel::Nothing,
         None,
     );
-    Outcome::from(result.outcome).with_counts(&result.counts)
+    Outcome::from(result)
 }
 
 /// Implements [`record`](crate::simulate::record).
@@ -446,7 +409,7 @@ pub(in crate::simulate) fn record(
         RecordLevel::All,
         None,
     );
-    (Outcome::from(result.outcome).with_counts(&result.counts), journal.steps)
+    (Outcome::from(result), journal.steps)
 }
 
 /// Returns the plan that run number `run` of a campaign with `seed` samples. A paced run is
@@ -461,7 +424,7 @@ impl CampaignTotals {
         let Round { outcome, counts, unaccepted, first_digest, paced, tail, .. } = round;
         round.runs.iter().for_each(RunCost::log);
         if self.results.runs == 0 {
-            self.first_digest = self.stamped(*first_digest);
+            self.first_digest = *first_digest;
         }
         let results = &mut self.results;
         if paced.runs > 0 {
@@ -492,11 +455,10 @@ impl CampaignTotals {
             *runs += 1;
             *all += times;
         }
-        self.counts.add_round(counts);
-        let excused = counts.get(Counter::ExcusedRuns).total;
-        let ended = counts.known().map(|(_, runs)| runs).sum::<u64>() + excused;
-        let is_excused = excused > 0 && ended >= round.runs.len() as u64;
-        self.counts.add(Counter::ExcusedRounds, is_excused.into());
+        results.counts.add_round(counts);
+        let ended = counts.known.values().sum::<u64>() + counts.excused_runs;
+        let is_excused = counts.excused_runs > 0 && ended >= round.runs.len() as u64;
+        results.counts.excused_rounds += u64::from(is_excused);
         self.unaccepted.intersect(unaccepted);
         results.measures.add(&outcome.measures);
         results.virtual_micros = (results.elapsed() + outcome.lasted).as_micros();
@@ -531,8 +493,8 @@ impl CampaignTotals {
             *runs == 0 && confirmation::is_required(scenario, &campaign.plans, name)
         });
         let mut missing: Vec<String> = missing.map(|(name, _)| name.clone()).collect();
-        let declared = self.counts.declared_goals();
-        missing.extend(declared.filter(|(_, runs)| *runs == 0).map(|(name, _)| name.to_string()));
+        let declared = results.counts.declared_goals.iter();
+        missing.extend(declared.filter(|(_, runs)| **runs == 0).map(|(name, _)| name.clone()));
         for invariant in scenario.invariants.iter().filter(|it| campaign.checks(it.name)) {
             let seen = match invariant.kind() {
                 InvariantKind::Quiescent => results.quiet,
@@ -554,7 +516,7 @@ impl CampaignTotals {
         missing.extend(self.unaccepted.unreached_by_runs(scenario, only));
         if results.runs == 0 {
             missing.push("a single run".to_string());
-        } else if self.counts.get(Counter::ExcusedRounds).total == results.runs {
+        } else if results.counts.excused_rounds == results.runs {
             missing.extend(untested_progress(scenario).filter(|_| checks_progress));
         }
         let mut omitted: Vec<Omission> = stopped.map(Omission::Stopped).into_iter().collect();
@@ -574,7 +536,7 @@ impl CampaignTotals {
             Plans::Drawn | Plans::Preset(_) => Vec::new(),
         };
         omitted.extend(scenario.impossible_cuts(only, &down));
-        omitted.extend(self.counts.omission(&campaign.plans));
+        omitted.extend(results.counts.omission(&campaign.plans));
         if let Some(goal) = &scenario.simulation.progress
             && checks_progress
             && results.at_constraint > 0

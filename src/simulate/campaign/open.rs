@@ -18,7 +18,6 @@ use crate::simulate::campaign::totals::CampaignTotals;
 use crate::simulate::campaign::{Campaign, Simulation, Until};
 use crate::simulate::plan::fitted::FittedStrategies;
 use crate::simulate::plan::time_scale::Fit;
-use crate::simulate::revision::Revision;
 use crate::simulate::run::allowance::Allowance;
 use crate::simulate::run::recovery_check::UndecidedSample;
 use crate::simulate::{PacedRuns, PlanStrategy, RunId, RunKey, Sampler};
@@ -41,9 +40,8 @@ impl RoundSource {
         // The scales decide only which runs are tried, so they may depend on that limit.
         let mut limited = scenario.clone();
         limited.simulation.steps = max_steps.min(scenario.simulation.steps);
-        let fit = Fit::of(&limited, &PlanStrategy::of(&limited), Revision::CURRENT);
-        let fitted =
-            FittedStrategies::new(scenario, &PlanStrategy::of(scenario), &fit, Revision::CURRENT);
+        let fit = Fit::of(&limited, &PlanStrategy::of(&limited));
+        let fitted = FittedStrategies::new(scenario, &PlanStrategy::of(scenario), &fit);
         if !scenario.runs_programs() {
             // Otherwise their work would count for whichever round needs them first.
             fitted.measure_profiles(scenario);
@@ -144,7 +142,7 @@ pub(crate) struct OpenCampaign {
 impl OpenCampaign {
     pub(crate) fn new(source: RoundSource) -> OpenCampaign {
         OpenCampaign {
-            totals: CampaignTotals::new(&source.scenario, &source.campaign),
+            totals: CampaignTotals::new(&source.scenario),
             source: Arc::new(source),
             lone_paced: 0,
             lone_tail: TailRuns::default(),
@@ -196,7 +194,7 @@ impl OpenCampaign {
         let (mut kinds, mut failures) = (FailureKinds::new(scenario, 1), Vec::new());
         if let Some((entry, violation)) = &self.failure {
             campaign.seed = entry.seed;
-            kinds.record(entry.run, violation, 1);
+            kinds.record(entry, violation);
             failures.push(record_failure(&runner, entry, violation, interrupt));
         }
 

@@ -12,16 +12,16 @@ use crate::scenario::unreplayable::UnreplayableRun;
 use crate::simulate::campaign::abandoned::AbandonedRound;
 use crate::simulate::campaign::determinism::run_twice;
 use crate::simulate::campaign::entry::Entry;
+use crate::simulate::campaign::kinds::WriteFile;
 use crate::simulate::campaign::sampler::{PACED_PER_TIMED, PacedRuns, RunId, RunKey, Sampler};
 use crate::simulate::campaign::totals::chain_digest;
 use crate::simulate::campaign::{Campaign, FailedRun};
-use crate::simulate::counts::{Counter, Counts};
+use crate::simulate::counts::{Counts, raise};
 use crate::simulate::plan::Plan;
 use crate::simulate::plan::fitted::FittedStrategies;
 use crate::simulate::plan::sampled::SampledRun;
 use crate::simulate::plan::strategy::PlanStrategy;
 use crate::simulate::plan::time_scale::Fit;
-use crate::simulate::revision::Revision;
 use crate::simulate::run::PreparedScenario;
 use crate::simulate::run::allowance::Allowance;
 use crate::simulate::run::outcome::{RunOutcome, RunResult};
@@ -78,8 +78,8 @@ pub(super) struct Runner<'a> {
     pub(super) adds_tail: bool,
     /// Whether some runs have added time scales or shifting partitions.
     varies: bool,
-    /// The kinds of run that would be made, had the campaign not begun without them.
-    pub(super) lacks: Vec<String>,
+    /// Gives a saved campaign the steps of its failures.
+    pub(super) write_file: Option<WriteFile>,
     /// Measured by the first run, so that a time limit can interrupt it.
     pub(super) fitted: OnceLock<Arc<FittedStrategies>>,
     /// The failure that was recorded for its announcement, and need not be recorded again.
@@ -126,23 +126,10 @@ impl<'a> Runner<'a> {
             return Err(why.to_string());
         }
 
-        let mut adds_paced =
+        let adds_paced =
             sampler.adds_paced() && campaign.plans.allow_pacing() && strategy.has_paced_faults();
-        let mut adds_tail = sampler == Sampler::Both && strategy.has_tail_runs();
-        let mut lacks = Vec::new();
-        // A campaign keeps its sampler, as it keeps its revision.
-        if let Some(saved) = &campaign.from {
-            if adds_paced && saved.paced().is_none() {
-                adds_paced = false;
-                lacks.push("paced runs".to_string());
-            }
-            if adds_tail && saved.tail().is_none() {
-                adds_tail = false;
-                lacks.push("tail runs".to_string());
-            }
-        }
-        lacks.extend(campaign.revision().missing_runs(scenario, &strategy));
-        let varies = campaign.revision() >= Revision::VARIED && strategy.can_vary(scenario);
+        let adds_tail = sampler == Sampler::Both && strategy.has_tail_runs();
+        let varies = strategy.can_vary(scenario);
 
         let prepared = PreparedScenario::new(scenario);
         Ok(Runner {
@@ -159,7 +146,7 @@ impl<'a> Runner<'a> {
             adds_paced,
             adds_tail,
             varies,
-            lacks,
+            write_file: None,
             fitted: OnceLock::new(),
             announced: OnceLock::new(),
         })
@@ -177,9 +164,9 @@ impl<'a> Runner<'a> {
 
     pub(super) fn fitted(&self) -> &FittedStrategies {
         self.fitted.get_or_init(|| {
-            let (scenario, revision) = (self.prepared.scenario, self.campaign.revision());
-            let fit = Fit::of(scenario, &self.strategy, revision);
-            Arc::new(FittedStrategies::new(scenario, &self.strategy, &fit, revision))
+            let scenario = self.prepared.scenario;
+            let fit = Fit::of(scenario, &self.strategy);
+            Arc::new(FittedStrategies::new(scenario, &self.strategy, &fit))
         })
     }
 
@@ -207,8 +194,7 @@ impl<'a> Runner<'a> {
 
         let (entry, mut repeated) = self.repeat(key, plan);
         // The recorded plan does not show that its sampling was cut off.
-        let cut_off = Counter::CutOffFailovers;
-        repeated.counts.add(cut_off, result.counts.get(cut_off).total);
+        repeated.counts.cut_off_failovers += result.counts.cut_off_failovers;
         (entry, repeated)
     }
 
@@ -233,11 +219,11 @@ impl<'a> Runner<'a> {
             let RunResult { outcome, counts, .. } = &mut result;
             let is_partial = outcome.cut_short || outcome.at_constraint;
             let length = if is_partial { plan.stormy.min(outcome.lasted) } else { plan.stormy };
-            counts.add(Counter::LongestFaultPhase, length.as_micros().max(1));
+            raise(&mut counts.longest_fault_phase_micros, length.as_micros().max(1));
             let is_short = self.fitted().of(key.id).full_length() > Some(plan.stormy);
-            counts.add(Counter::ShortenedFaultPhases, (is_short && !is_stopped).into());
+            counts.shortened_fault_phases += u64::from(is_short && !is_stopped);
         }
-        result.counts.add(Counter::SpentAllowances, is_stopped.into());
+        result.counts.spent_allowances += u64::from(is_stopped);
         (Entry::new(key, plan), result)
     }
 
@@ -319,8 +305,9 @@ impl<'a> Runner<'a> {
     }
 
     /// Executes the campaign's run with this number, without the runs that follow it.
-    pub(super) fn outcome_of(&self, run: u64) -> RunOutcome {
-        self.execute(self.look_up(RunKey::decode(self.campaign.seed, run))).1.outcome
+    pub(super) fn outcome_of(&self, run: u64) -> (Entry, RunOutcome) {
+        let (entry, result) = self.execute(self.look_up(RunKey::decode(self.campaign.seed, run)));
+        (entry, result.outcome)
     }
 
     pub(super) fn find_known(&self, found: &Failure) -> Option<&KnownViolation> {
@@ -331,7 +318,7 @@ impl<'a> Runner<'a> {
         let RunResult { outcome, counts, .. } = result;
         let name = self.find_known(outcome.failure.as_ref()?)?.name();
         let violation = outcome.failure.take()?;
-        counts.add(Counter::Known(name), 1);
+        counts.known.insert(name.to_string(), 1);
         outcome.failure = self.hidden_by(&violation, entry, outcome.tally.steps);
         // As for any failed run, a check of convergence is not missing.
         outcome.asked_to_settle = 1;
@@ -417,8 +404,8 @@ pub(in crate::simulate) fn sampled_plan(
     strategy: &PlanStrategy,
     key: RunKey,
 ) -> Plan {
-    let fit = Fit::of(scenario, strategy, Revision::CURRENT);
-    let fitted = FittedStrategies::new(scenario, strategy, &fit, Revision::CURRENT);
+    let fit = Fit::of(scenario, strategy);
+    let fitted = FittedStrategies::new(scenario, strategy, &fit);
     fitted.run(&PreparedScenario::new(scenario), key).whole_plan()
 }
 

@@ -4,7 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use rand_chacha::ChaCha8Rng;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::util::random::{Purpose, stream};
 use crate::util::words::pluralize;
@@ -198,7 +198,7 @@ impl FromStr for RunId {
 }
 
 /// The work that a simulation did in paced runs.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct PacedRuns {
     /// The number of paced runs.

@@ -9,15 +9,15 @@ use std::time::Duration;
 
 use splitbrain_invariants::interrupt::Interrupt;
 
-use crate::observer::Observer;
+use crate::observer::{Observer, grace_for};
 use crate::simulate::campaign::Campaign;
 use crate::simulate::campaign::announcement::Announcement;
-use crate::simulate::campaign::kinds::{DistinctFailure, FailureKinds};
+use crate::simulate::campaign::kinds::{FailureKinds, WriteFile};
 use crate::simulate::campaign::runner::{Round, Runner};
 use crate::simulate::campaign::sampler::Sampler;
-use crate::simulate::campaign::totals::{
-    CampaignState, CampaignTotals, Resumed, capture_in, chain_digest,
-};
+use crate::simulate::campaign::state::CampaignState;
+use crate::simulate::campaign::totals::{CampaignTotals, Resumed, capture_in, chain_digest};
+use crate::simulate::run::outcome::RunOutcome;
 use crate::system::untyped::AnyScenario;
 
 /// Executes a shard's remaining runs. Returns its state, and the reason if the observer stopped it.
@@ -25,12 +25,14 @@ pub(crate) fn run(
     scenario: &AnyScenario,
     shard: &Campaign,
     sampler: Sampler,
+    write_file: WriteFile,
     on_digest: &mut dyn FnMut(u64),
     observer: &mut dyn Observer,
 ) -> Result<(CampaignState, Option<String>), String> {
     let shard = &shard.numbered_for(sampler);
-    let runner = runner(scenario, shard, sampler)?;
-    let mut totals = CampaignTotals::new(scenario, shard);
+    let mut runner = runner(scenario, shard, sampler)?;
+    runner.write_file = Some(write_file);
+    let mut totals = CampaignTotals::new(scenario);
     let mut kinds = FailureKinds::new(scenario, usize::MAX);
     if let Some(results) = &shard.from {
         let interrupt = observer.interrupt(Duration::ZERO);
@@ -43,6 +45,7 @@ pub(crate) fn run(
     let on_round = &mut |round: Round, _| on_digest(round.outcome.digest);
     let announcement = &mut Announcement::new(None);
     let stopped = totals.run_batches(&runner, &mut kinds, on_round, announcement, observer);
+    kinds.write_files(&runner, &observer.interrupt(grace_for(scenario)));
     Ok((totals.to_save(&kinds), stopped))
 }
 
@@ -53,34 +56,44 @@ pub(crate) fn append(
     shard: &CampaignState,
     digests: &[u64],
 ) -> Result<CampaignState, String> {
-    let mut merged = CampaignTotals::new(scenario, campaign);
+    let mut merged = CampaignTotals::new(scenario);
     let mut kinds = FailureKinds::new(scenario, campaign.keeps);
     if let Some(results) = &campaign.from {
         merged.load(results, campaign)?;
         merged.results.goals.clone_from(&results.goals);
     }
     // The machine that made the shard may have run other code.
-    let (first, from) = (campaign.first + merged.results.runs, Some(Box::new(shard.clone())));
-    let range = Campaign { first, from, ..campaign.clone() };
-    let runner = runner(scenario, &range, Sampler::Both)?;
+    let range =
+        Campaign { first: campaign.first + merged.results.runs, from: None, ..campaign.clone() };
+    let runner = runner(scenario, &range, Sampler::Timed)?;
     if let Some(results) = &campaign.from {
+        kinds.resume(&results.kept);
         // A file lacks the sites by which panics differ.
-        let with_site = |kept: &DistinctFailure| {
+        for (index, kept) in results.kept.iter().enumerate() {
             let saved = kept.failure(scenario);
-            let repeated = saved.is_panic().then(|| runner.outcome_of(kept.run).failure).flatten();
-            repeated.filter(|failure| failure.text() == saved.text()).unwrap_or(saved)
-        };
-        kinds.resume(&results.kept, &Vec::from_iter(results.kept.iter().map(with_site)));
+            if saved.is_panic()
+                && let (entry, RunOutcome { failure: Some(failure), .. }) =
+                    runner.outcome_of(kept.run)
+                && failure.text() == saved.text()
+            {
+                kinds.refresh(index, entry, failure);
+            }
+        }
     }
 
-    let mut part = CampaignTotals::new(scenario, campaign);
-    let shard_kinds = &mut FailureKinds::new(scenario, usize::MAX);
-    let resumed = part.resume(shard, &runner, shard_kinds, &Interrupt::default());
-    // The shard of an earlier release is still reported, but the sum must not be resumed.
-    let is_outdated = part.is_outdated;
-    if !is_outdated {
-        resumed?;
+    let mut part = CampaignTotals::new(scenario);
+    let mut shard_kinds = FailureKinds::new(scenario, usize::MAX);
+    // The shard of another release is still reported, but the sum must not be resumed. Releases also
+    // add to the evidence that a pass of programs needs.
+    let has_other_checks = scenario.runs_programs() && shard.check_compatible(&runner).is_err();
+    let has_other_revision = shard.revision != CampaignState::REVISION;
+    if has_other_revision || has_other_checks {
+        part.load(shard, &range)?;
+        shard_kinds.resume(&shard.kept);
+    } else {
+        part.resume(shard, &runner, &mut shard_kinds, &Interrupt::default())?;
     }
+
     let chain = |start| digests.iter().copied().fold(start, chain_digest);
     if digests.len() as u64 != shard.runs || chain(0) != part.digest {
         return Err("the fingerprints of its runs do not match its totals".to_string());
@@ -89,24 +102,22 @@ pub(crate) fn append(
         merged.first_digest = part.first_digest;
         merged.results.goals = shard.goals.iter().map(|(name, _)| (name.clone(), 0)).collect();
     }
-    let missing =
-        |totals: &CampaignTotals| totals.revision.missing_runs(scenario, &runner.strategy);
-    let is_mixed = merged.results.runs.min(shard.runs) > 0 && missing(&merged) != missing(&part);
-    merged.revision = merged.revision.min(part.revision);
-    if is_outdated || is_mixed {
+    if has_other_revision {
+        (merged.results.revision, merged.results.release) = (shard.revision, shard.release.clone());
+    }
+    if has_other_checks {
         merged.first_digest = 0;
     }
     merged.digest = chain(merged.digest);
     merged.results.add(&CampaignState { goals: shard.goals.clone(), ..part.results });
-    merged.counts.merge(&part.counts);
     merged.unaccepted.intersect(&part.unaccepted);
     if campaign.from.as_ref().is_none_or(|earlier| earlier.runs == 0) {
         merged.timers.merge(&part.timers);
     }
     merged.timers.0.retain(|kind, _| part.timers.0.contains_key(kind));
     // Resuming has replaced the saved reasons, which another build may have worded differently.
-    for kept in &shard_kinds.kept {
-        kinds.record(kept.run, &kept.failure, kept.alike);
+    for kept in shard_kinds.kept {
+        kinds.add(kept);
     }
     Ok(merged.to_save(&kinds))
 }
@@ -127,8 +138,12 @@ impl CampaignState {
     fn add(&mut self, next: &CampaignState) {
         // Destructure exhaustively, so that a new field is a compile error here.
         let CampaignState {
+            revision: _,
+            release: _,
             runs,
             failures,
+            paced,
+            tail,
             cut_short: truncated,
             recovery_undecided,
             at_constraint,
@@ -137,20 +152,26 @@ impl CampaignState {
             unmoved: idle_monitors,
             unserved,
             one_unserved,
+            unaccepted: _,
+            unfired_timers: _,
             asked_to_settle: convergence_checks,
             tally,
+            counts,
             goals,
             marks,
             virtual_micros: _,
             digest: _,
             first_digest: _,
+            other_first_digests: _,
+            captures: _,
             measures,
             kept: _,
-            as_allowed: _,
         } = next;
         self.one_unserved = self.one_unserved.or(one_unserved.map(|run| self.runs + run));
         self.runs += runs;
         self.failures += failures;
+        paced.iter().for_each(|paced| self.add_paced(*paced));
+        tail.iter().for_each(|tail| self.add_tail(*tail));
         self.cut_short += truncated;
         self.recovery_undecided += recovery_undecided;
         self.at_constraint += at_constraint;
@@ -160,6 +181,7 @@ impl CampaignState {
         self.unserved += unserved;
         self.asked_to_settle += convergence_checks;
         self.tally.add(tally);
+        self.counts.merge(counts);
         for ((_, runs), (_, more)) in self.goals.iter_mut().zip(goals) {
             *runs += more;
         }
@@ -189,7 +211,8 @@ mod tests {
         let mut digests = Vec::new();
         let on_digest = &mut |digest| digests.push(digest);
         let (mut shard, _) =
-            run(failing, campaign, Sampler::Timed, on_digest, &mut NoObserver).expect("a shard");
+            run(failing, campaign, Sampler::Timed, |_, _, _| None, on_digest, &mut NoObserver)
+                .expect("a shard");
         let kept = shard.kept.clone();
         shard.kept[0].reason = "another wording".to_string();
         assert_eq!(append(failing, campaign, &shard, &digests).expect("merged").kept, kept);

@@ -11,7 +11,6 @@ use crate::simulate::plan::sampled::SampledRun;
 use crate::simulate::plan::strategy::PlanStrategy;
 use crate::simulate::plan::table::{KINDS, TIMER_SCALE};
 use crate::simulate::plan::time_scale::{Fit, Scale, Scales};
-use crate::simulate::revision::Revision;
 use crate::simulate::run::PreparedScenario;
 use crate::simulate::{RunId, RunKey};
 use crate::system::untyped::AnyScenario;
@@ -60,9 +59,8 @@ impl FittedStrategies {
         scenario: &AnyScenario,
         strategy: &PlanStrategy,
         fit: &Fit,
-        revision: Revision,
     ) -> FittedStrategies {
-        let applies = |kind: &&Kind| kind.since <= revision && (kind.applies)(scenario, strategy);
+        let applies = |kind: &&Kind| (kind.applies)(scenario, strategy);
         let scaled = |scales: Scales, added: Option<(&'static ScaleRow, AddedScale)>| {
             let mut strategy = strategy.at_scale(scales);
             strategy.has_full_length = added.is_some_and(|(_, added)| added.max_steps.is_some());

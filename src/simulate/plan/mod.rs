@@ -4,7 +4,7 @@
 //!   `sampled` is the result. `traits` is what a saved run still shows of its kind.
 //! - `strategy` samples and shrinks plans, `patterns` samples compound faults, `availability` keeps enough
 //!   nodes alive, and `preset` selects a campaign's plans. `pace` samples the faults of a paced run,
-//!   and `nemesis` those of a paced run of programs, which can also have a `program_fault`.
+//!   and `nemesis` those of a paced run of programs, which can also have holds and stalls.
 //!   `failover` samples the long faults of programs.
 //!   `tail` samples the plan of a tail run, and `splits` that of a run with shifting partitions.
 //! - `time_scale` fits runs to a model's timers, and `added_scales` has the scales that those do not show.
@@ -34,7 +34,6 @@ pub(crate) mod operations;
 pub(crate) mod pace;
 pub(crate) mod patterns;
 pub(crate) mod preset;
-pub(crate) mod program_fault;
 pub(crate) mod row;
 pub(crate) mod sampled;
 pub(crate) mod script;
@@ -51,8 +50,10 @@ pub(crate) mod weighted;
 pub(crate) mod workload;
 
 use std::fmt;
+use std::num::NonZeroU8;
 
-use serde::{Deserialize, Serialize};
+use serde::de::Error;
+use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::protocol::cuts::Cuts;
 use crate::protocol::{NodeId, Span};
@@ -115,7 +116,6 @@ pub struct TimedFault {
     #[serde(with = "spans::or_forever")]
     pub lasts: Span,
     /// What happens.
-    #[serde(with = "program_fault")]
     pub fault: Fault,
 }
 
@@ -126,9 +126,7 @@ impl TimedFault {
 
     /// Returns whether the fault outlasts the fault phase.
     pub(crate) fn is_permanent(&self) -> bool {
-        let fault = &self.fault;
-        self.lasts == TimedFault::FOREVER
-            && (fault.is_crash() || fault.is_partition() && fault.program_fault().is_none())
+        self.lasts == TimedFault::FOREVER && (self.fault.is_crash() || self.fault.is_partition())
     }
 }
 
@@ -150,8 +148,6 @@ pub(crate) fn permanent_cuts<'f>(
 }
 
 /// A fault. Overlapping faults compose, and each ends at its own end.
-///
-/// In the plan of a program, a value can also stand for a [hold or stall](Fault::program_fault).
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum Fault {
@@ -235,9 +231,40 @@ pub enum Fault {
         #[serde(with = "spans::signed")]
         by: i64,
     },
+    /// The next data to arrive on a link is delayed until the fault ends, with all that follows it
+    /// on its connection. Only unmodified programs have it, wherever partitions are allowed.
+    Hold {
+        /// The sender.
+        from: NodeId,
+        /// The receiver.
+        to: NodeId,
+    },
+    /// A thread is suspended before a system call until the fault ends. Only unmodified programs
+    /// have it, wherever pauses are allowed.
+    Stall {
+        /// The node.
+        node: NodeId,
+        /// The number of the call among the node's next ones for files and sockets.
+        #[serde(deserialize_with = "deserialize_call")]
+        call: NonZeroU8,
+    },
+}
+
+fn deserialize_call<'de, D: Deserializer<'de>>(deserializer: D) -> Result<NonZeroU8, D::Error> {
+    NonZeroU8::deserialize(deserializer)
+        .map_err(|_| D::Error::custom("`call` must be a number from 1 to 255"))
 }
 
 impl Fault {
+    /// Returns the partition or pause whose rules apply to a hold or stall.
+    pub(crate) fn widened(&self) -> Option<Fault> {
+        match *self {
+            Fault::Hold { from, to } => Some(Fault::OneWay { from, to }),
+            Fault::Stall { node, .. } => Some(Fault::Pause(node)),
+            _ => None,
+        }
+    }
+
     /// Returns whether the fault blocks messages from `from` to `to`.
     pub(crate) fn cuts(&self, from: NodeId, to: NodeId) -> bool {
         let apart = |side: &[NodeId]| side.contains(&from) != side.contains(&to);
@@ -259,7 +286,9 @@ impl Fault {
             | Fault::PowerCut(_)
             | Fault::Jump { .. }
             | Fault::Stuck(_)
-            | Fault::Smear { .. } => false,
+            | Fault::Smear { .. }
+            | Fault::Hold { .. }
+            | Fault::Stall { .. } => false,
         }
     }
 
@@ -279,7 +308,9 @@ impl Fault {
             | Fault::PowerCut(_)
             | Fault::Jump { .. }
             | Fault::Stuck(_)
-            | Fault::Smear { .. } => false,
+            | Fault::Smear { .. }
+            | Fault::Hold { .. }
+            | Fault::Stall { .. } => false,
         }
     }
 
@@ -296,10 +327,12 @@ impl Fault {
 
     /// Returns the nodes that the fault names.
     pub(crate) fn nodes(&self) -> Vec<NodeId> {
-        match self.widened().as_ref().unwrap_or(self) {
+        match self {
             Fault::Split(nodes) | Fault::Circle { nodes, .. } => nodes.clone(),
             Fault::Bridge { side, bridge } => side.iter().copied().chain([*bridge]).collect(),
-            Fault::OneWay { from, to } | Fault::SlowLink { from, to, .. } => vec![*from, *to],
+            Fault::OneWay { from, to }
+            | Fault::SlowLink { from, to, .. }
+            | Fault::Hold { from, to } => vec![*from, *to],
             Fault::Isolate(node)
             | Fault::SlowNode { node, .. }
             | Fault::Pause(node)
@@ -308,7 +341,8 @@ impl Fault {
             | Fault::PowerCut(node)
             | Fault::Jump { node, .. }
             | Fault::Stuck(node)
-            | Fault::Smear { node, .. } => vec![*node],
+            | Fault::Smear { node, .. }
+            | Fault::Stall { node, .. } => vec![*node],
         }
     }
 
@@ -334,16 +368,15 @@ impl Fault {
             | Fault::PowerCut(_)
             | Fault::Jump { .. }
             | Fault::Stuck(_)
-            | Fault::Smear { .. } => 1,
+            | Fault::Smear { .. }
+            | Fault::Hold { .. }
+            | Fault::Stall { .. } => 1,
         }
     }
 }
 
 impl fmt::Display for Fault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if let Some(fault) = self.program_fault() {
-            return fault.fmt(f);
-        }
         match self {
             Fault::Isolate(node) => write!(f, "{node} is cut off"),
             Fault::Split(side) => write!(f, "{side:?} are cut off"),
@@ -373,6 +406,10 @@ impl fmt::Display for Fault {
                 let sign = if *by < 0 { "-" } else { "" };
                 let by = Span::micros(by.unsigned_abs());
                 write!(f, "{node}'s clock is adjusted by {sign}{by}")
+            }
+            Fault::Hold { from, to } => write!(f, "a connection from {from} to {to} is held"),
+            Fault::Stall { node, call } => {
+                write!(f, "a thread of {node} stalls at I/O call {call}")
             }
         }
     }

@@ -9,15 +9,12 @@ use crate::simulate::plan::nemesis::Nemesis;
 use crate::simulate::plan::pace::Pace;
 use crate::simulate::plan::sampled::SampledRun;
 use crate::simulate::plan::table::TAIL;
-use crate::simulate::revision::Revision;
 use crate::simulate::{Plan, PlanStrategy, RunId};
 use crate::system::untyped::AnyScenario;
 
 /// A kind of run.
 pub(in crate::simulate) struct Kind {
     pub(in crate::simulate) name: &'static str,
-    /// A campaign of an earlier revision continues without this row.
-    pub(in crate::simulate) since: Revision,
     pub(in crate::simulate) applies: fn(&AnyScenario, &PlanStrategy) -> bool,
     pub(super) turns: Turns,
     pub(super) sample: Sample,
@@ -27,7 +24,6 @@ pub(in crate::simulate) struct Kind {
 /// have none.
 pub(in crate::simulate) struct ScaleRow {
     pub(in crate::simulate) name: &'static str,
-    pub(in crate::simulate) since: Revision,
     pub(in crate::simulate) applies: fn(&AnyScenario, &PlanStrategy) -> bool,
     /// Its timed runs, unless `choose` makes them rarer for their cost.
     pub(super) turns: Every,

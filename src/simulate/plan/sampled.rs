@@ -74,11 +74,13 @@ impl Plan {
         self.faults.retain(|timed| timed.at < end);
     }
 
-    /// Removes the slow links whose messages could still be in flight at `end`.
+    /// Removes the slow links, holds and stalls whose messages could still be in flight at `end`.
     pub(in crate::simulate) fn drop_slow_links_near(&mut self, end: Span) {
         self.faults.retain(|timed| {
-            !matches!(timed.fault, Fault::SlowLink { .. })
-                || timed.at + timed.lasts + MAX_SLOWED_DELAY <= end
+            !matches!(
+                timed.fault,
+                Fault::SlowLink { .. } | Fault::Hold { .. } | Fault::Stall { .. }
+            ) || timed.at + timed.lasts + MAX_SLOWED_DELAY <= end
         });
     }
 }

@@ -47,7 +47,6 @@ struct Repeated {
     at: Span,
     #[serde(with = "spans::or_forever", alias = "duration")]
     lasts: Span,
-    #[serde(with = "super::program_fault")]
     fault: Fault,
     repeat: Option<Repeat>,
 }
@@ -305,8 +304,7 @@ impl Plan {
             let duration = spans::or_forever::text(*duration);
             text.push_str("\n[[faults]]\n");
             text.push_str(&format!("at = \"{at}\"\nlasts = \"{duration}\"\n"));
-            let fault = fault.program_fault().map_or_else(|| inline(fault), |it| inline(&it));
-            text.push_str(&format!("fault = {fault}\n"));
+            text.push_str(&format!("fault = {}\n", inline(fault)));
         }
         text
     }

@@ -5,83 +5,71 @@
 
 use crate::simulate::plan::row::{Every, Kind, Sample, ScaleRow, Turns, every};
 use crate::simulate::plan::{added_scales, failover, idle, nemesis, pace, splits, tail};
-use crate::simulate::revision::Revision;
 
 /// How runs get their plans.
 pub(in crate::simulate) const KINDS: &[Kind] = &[
     Kind {
         name: "failover",
-        since: Revision(1),
         applies: failover::applies,
         turns: Turns::ExtraPaced(FAILOVER),
         sample: Sample::Paced(failover::sample),
     },
     Kind {
         name: "tactics",
-        since: Revision(1),
         applies: nemesis::applies,
         turns: Turns::SparsePaced,
         sample: Sample::Paced(nemesis::sample),
     },
     Kind {
         name: "paced",
-        since: Revision(1),
         applies: |_, strategy| strategy.plans.allow_pacing(),
         turns: Turns::Paced(Every::ONE),
         sample: Sample::Paced(pace::sample),
     },
     Kind {
         name: "tail-partitions",
-        since: Revision(2),
         applies: splits::applies,
         turns: Turns::Tail(every(4, 2)),
         sample: Sample::Planned(tail::sample_with_splits),
     },
     Kind {
         name: "tail",
-        since: Revision(1),
         applies: |_, strategy| strategy.has_tail_runs(),
         turns: Turns::Tail(Every::ONE),
         sample: Sample::Planned(tail::sample),
     },
     Kind {
         name: "long-gaps",
-        since: Revision(2),
         applies: idle::applies,
         turns: Turns::Timed(every(40, 7)),
         sample: Sample::Planned(|run, stream| idle::sample(run, stream, idle::LONG_GAP)),
     },
     Kind {
         name: "short-gaps",
-        since: Revision(2),
         applies: idle::applies,
         turns: Turns::Timed(every(40, 17)),
         sample: Sample::Planned(|run, stream| idle::sample(run, stream, idle::SHORT_GAP)),
     },
     Kind {
         name: "medium-gaps",
-        since: Revision(2),
         applies: idle::applies,
         turns: Turns::Timed(every(40, 27)),
         sample: Sample::Planned(|run, stream| idle::sample(run, stream, idle::MEDIUM_GAP)),
     },
     Kind {
         name: "long-pause",
-        since: Revision(2),
         applies: idle::applies,
         turns: Turns::Timed(every(40, 37)),
         sample: Sample::Planned(idle::sample_with_pause),
     },
     Kind {
         name: "partitions",
-        since: Revision(2),
         applies: splits::applies,
         turns: Turns::Timed(every(4, 2)),
         sample: Sample::Planned(splits::sample),
     },
     Kind {
         name: "timed",
-        since: Revision(1),
         applies: |_, _| true,
         turns: Turns::Rest,
         sample: Sample::Planned(|run, stream| run.strategy().sample(stream)),
@@ -93,7 +81,6 @@ pub(in crate::simulate) const KINDS: &[Kind] = &[
 pub(in crate::simulate) const SCALES: &[ScaleRow] = &[
     ScaleRow {
         name: "many-ticks",
-        since: Revision(2),
         applies: |scenario, _| scenario.fits_runs(),
         turns: every(26, 10),
         // These runs take up to half of the steps of a seed.
@@ -102,7 +89,6 @@ pub(in crate::simulate) const SCALES: &[ScaleRow] = &[
     },
     ScaleRow {
         name: "default-length",
-        since: Revision(2),
         applies: |scenario, _| scenario.fits_runs(),
         turns: every(10, 6),
         seeds: Every::ONE,
@@ -110,7 +96,6 @@ pub(in crate::simulate) const SCALES: &[ScaleRow] = &[
     },
     ScaleRow {
         name: "counted-timeout",
-        since: Revision(2),
         applies: |scenario, _| scenario.fits_runs(),
         turns: every(3, 1),
         seeds: Every::ONE,
@@ -118,7 +103,6 @@ pub(in crate::simulate) const SCALES: &[ScaleRow] = &[
     },
     ScaleRow {
         name: "given-length",
-        since: Revision(2),
         applies: added_scales::has_long_phase,
         turns: every(10, 0),
         seeds: Every::ONE,
@@ -126,7 +110,6 @@ pub(in crate::simulate) const SCALES: &[ScaleRow] = &[
     },
     ScaleRow {
         name: "idle",
-        since: Revision(2),
         applies: idle::applies,
         // The turns of the four kinds with idle gaps.
         turns: every(10, 7),
@@ -165,10 +148,9 @@ mod tests {
     }
 
     #[test]
-    fn every_row_is_in_the_current_revision_and_documented() {
-        let kinds = KINDS.iter().map(|kind| (kind.name, kind.since));
-        for (name, since) in kinds.chain(SCALES.iter().map(|row| (row.name, row.since))) {
-            assert!(since <= Revision::CURRENT, "raise `Revision::CURRENT` for `{name}`");
+    fn every_row_is_documented() {
+        let kinds = KINDS.iter().map(|kind| kind.name);
+        for name in kinds.chain(SCALES.iter().map(|row| row.name)) {
             let is_documented = include_str!("../details.md").contains(&format!("`{name}`"));
             assert!(is_documented, "details.md lacks `{name}`");
         }

@@ -12,7 +12,6 @@ use crate::simulate::plan::preset::Plans;
 use crate::simulate::plan::row::ScaleRow;
 use crate::simulate::plan::strategy::PlanStrategy;
 use crate::simulate::plan::table::SCALES;
-use crate::simulate::revision::Revision;
 use crate::system::untyped::AnyScenario;
 
 /// The delays that the default runs suit.
@@ -173,7 +172,6 @@ impl Fit {
         self,
         scenario: &AnyScenario,
         strategy: &PlanStrategy,
-        revision: Revision,
         ticks: Ticks,
         measure: &dyn Fn(&PlanStrategy, Delays) -> Profile,
     ) -> Fit {
@@ -181,7 +179,7 @@ impl Fit {
         let pilots = Pilots { scenario, fitted: &self.scales, ticks: &ticks, steps_at };
         let mut added = Vec::new();
         for row in SCALES {
-            if row.since <= revision && (row.applies)(scenario, strategy) {
+            if (row.applies)(scenario, strategy) {
                 let scales = (row.choose)(&pilots, row.turns);
                 added.extend(scales.into_iter().map(|scale| (row, scale)));
             }

@@ -6,7 +6,7 @@
 
 use crate::protocol::Span;
 use crate::scenario::simulation::DEFAULT_PHASE;
-use crate::simulate::counts::{Counter, Counts};
+use crate::simulate::counts::{Counts, raise};
 use crate::simulate::plan::added_scales::{LONG_RUN_TICKS, Ticks};
 use crate::simulate::plan::strategy::PlanStrategy;
 use crate::simulate::plan::time_scale::Delays;
@@ -224,16 +224,16 @@ impl Run<'_> {
         let Deadline { length, initial_length, fault_steps, holds_at_start, reached_at, .. } =
             self.deadline;
         let is_changing = self.deadline.stall.is_some_and(|stall| stall.is_changing);
-        counts.add(Counter::ChangingStalls, is_changing.into());
+        counts.changing_stalls += u64::from(is_changing);
         if length > initial_length {
-            counts.add(Counter::LongestRecovery, length.as_micros());
+            raise(&mut counts.longest_recovery_micros, length.as_micros());
         }
 
         // A goal that holds when faults stop is confirmed by the next step, however late that is.
         let has_held = holds_at_start && self.outcome.tally.steps <= fault_steps + 1;
         if self.progressed() && !has_held && self.measures_recovery() {
             let time = reached_at.unwrap_or(self.now).saturating_sub(self.faults.end.as_micros());
-            counts.add(Counter::SlowestProgress, time);
+            raise(&mut counts.slowest_progress_micros, time);
         }
     }
 }

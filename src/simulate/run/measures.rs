@@ -16,7 +16,7 @@ const MAX_SLICES: usize = 1_000;
 
 /// Client metrics of one run, or summed over several.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(default, deny_unknown_fields)]
 pub struct Measures {
     /// Requests that clients issued.
     pub asked: u64,

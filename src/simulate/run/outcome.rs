@@ -18,6 +18,8 @@ pub struct Outcome {
     pub violation: Option<Violation>,
     /// Counts of steps, messages and faults.
     pub tally: Tally,
+    /// The other counts, such as those of programs.
+    pub counts: Counts,
     /// Which of the scenario's goals were reached, in its order.
     pub goals: Vec<bool>,
     /// How often each marked line ran.
@@ -65,9 +67,10 @@ pub(crate) struct RunOutcome {
     pub(crate) digest: u64,
 }
 
-impl From<RunOutcome> for Outcome {
-    fn from(run: RunOutcome) -> Outcome {
+impl From<RunResult> for Outcome {
+    fn from(RunResult { outcome: run, counts, .. }: RunResult) -> Outcome {
         Outcome {
+            counts,
             violation: run.failure.as_ref().map(Failure::to_violation),
             tally: run.tally,
             goals: run.goals,
@@ -108,7 +111,7 @@ impl RunOutcome {
     }
 }
 
-/// The result of a run, with what the released [`Outcome`] has no fields for.
+/// The result of a run, with what only a campaign needs.
 #[derive(PartialEq)]
 pub(in crate::simulate) struct RunResult {
     pub(in crate::simulate) outcome: RunOutcome,

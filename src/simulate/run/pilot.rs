@@ -11,7 +11,6 @@ use crate::simulate::plan::added_scales::Ticks;
 use crate::simulate::plan::pace::Profile;
 use crate::simulate::plan::strategy::{PlanStrategy, whole_millis};
 use crate::simulate::plan::time_scale::{Delays, Fit};
-use crate::simulate::revision::Revision;
 use crate::simulate::run::allowance::RunLimits;
 use crate::simulate::run::event_queue::SimEvent;
 use crate::simulate::run::outcome::RunResult;
@@ -34,14 +33,10 @@ impl Profile {
 }
 
 impl Fit {
-    pub(in crate::simulate) fn of(
-        scenario: &AnyScenario,
-        strategy: &PlanStrategy,
-        revision: Revision,
-    ) -> Fit {
+    pub(in crate::simulate) fn of(scenario: &AnyScenario, strategy: &PlanStrategy) -> Fit {
         let measure = |scaled: &_, delays| measure(scenario, scaled, delays, FIT_STEPS);
         let fit = Fit::measure(scenario, strategy, &measure);
-        if revision < Revision::VARIED || !strategy.can_vary(scenario) {
+        if !strategy.can_vary(scenario) {
             return fit;
         }
         let ticks = if scenario.has_model_timers() {
@@ -49,7 +44,7 @@ impl Fit {
         } else {
             Ticks::default()
         };
-        fit.varied(scenario, strategy, revision, ticks, &measure)
+        fit.varied(scenario, strategy, ticks, &measure)
     }
 }
 

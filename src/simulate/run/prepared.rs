@@ -3,7 +3,6 @@
 use std::sync::{Arc, OnceLock};
 
 use crate::protocol::Span;
-use crate::simulate::counts::Counter;
 use crate::simulate::run::Run;
 use crate::simulate::run::allowance::{Allowance, RunLimits};
 use crate::simulate::run::clients::healed_think;
@@ -105,7 +104,7 @@ impl<'a> PreparedScenario<'a> {
         only: Option<&str>,
         level: RecordLevel,
     ) -> Option<Journal> {
-        let (scenario, skipped) = (self.scenario, result.counts.get(Counter::SkippedTicks).total);
+        let (scenario, skipped) = (self.scenario, result.counts.skipped_ticks);
         let may_have_progressed = result.stall.is_some() && !scenario.has_progress_event();
         let may_have_ended = scenario.has_constraint() || may_have_progressed;
         if skipped == 0 || result.outcome.failure.is_none() || !may_have_ended {

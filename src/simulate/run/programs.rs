@@ -4,12 +4,10 @@ use rand::rand_core::Rng;
 
 use crate::protocol::pacing::{Pacing, ThreadStall};
 use crate::protocol::{Links, NodeId, Span};
-use crate::scenario::text::intern;
 use crate::simulate::RunKey;
-use crate::simulate::counts::{Counter, Counts};
+use crate::simulate::counts::{Counts, raise};
 use crate::simulate::plan::failover::Failover;
 use crate::simulate::plan::nemesis::Nemesis;
-use crate::simulate::plan::program_fault::ProgramFault;
 use crate::simulate::plan::{Fault, Plan};
 use crate::simulate::run::{PreparedScenario, Run};
 use crate::system::untyped::AnyScenario;
@@ -102,18 +100,16 @@ impl PreparedScenario<'_> {
 }
 
 impl Run<'_> {
-    pub(super) fn begin_program_fault(&mut self, fault: ProgramFault, duration: Span) {
+    pub(super) fn begin_hold(&mut self, link: (NodeId, NodeId), duration: Span) {
         let Some(programs) = &mut self.programs else { return };
-        let until = (Span::micros(self.now) + duration).min(self.faults.end);
-        match fault {
-            ProgramFault::Hold { from, to } => {
-                let until = until.as_micros();
-                programs.holds.push(Hold { link: (from, to), connection: None, until });
-            }
-            ProgramFault::Stall { node, call } => {
-                let stall = ThreadStall { call: call.get(), until };
-                self.cluster.pacing().stalls[node.index()] = Some(stall);
-            }
+        let until = (Span::micros(self.now) + duration).min(self.faults.end).as_micros();
+        programs.holds.push(Hold { link, connection: None, until });
+    }
+
+    pub(super) fn begin_stall(&mut self, node: NodeId, call: u8, duration: Span) {
+        if self.programs.is_some() {
+            let until = (Span::micros(self.now) + duration).min(self.faults.end);
+            self.cluster.pacing().stalls[node.index()] = Some(ThreadStall { call, until });
         }
     }
 
@@ -166,9 +162,7 @@ impl Run<'_> {
     pub(super) fn count_for_programs(&mut self) -> Counts {
         let mut counts = Counts::default();
         for (name, is_reached) in self.cluster.declared_goals() {
-            let name = intern(&name);
-            counts.add(Counter::Declared(name), 1);
-            counts.add(Counter::Reached(name), is_reached.into());
+            *counts.declared_goals.entry(name).or_default() += u64::from(is_reached);
         }
         let Some(programs) = &self.programs else { return counts };
         let has_passed = self.scenario.simulation.progress.is_some() && !self.is_over();
@@ -180,13 +174,13 @@ impl Run<'_> {
         let partition = self.longest_fault(|fault| {
             fault.is_partition() && !fault.is_empty_partition(self.scenario.nodes)
         });
-        counts.add(Counter::LongestOutage, outage.as_micros());
-        counts.add(Counter::LongestPartition, partition.as_micros());
-        counts.add(Counter::Holds, programs.held);
-        counts.add(Counter::Stalls, self.cluster.pacing().stalled);
-        let runs = if is_short { Counter::ShortenedRuns } else { Counter::FullRuns };
-        counts.add(runs, has_passed.into());
-        counts.add(Counter::CutOffFailovers, programs.is_cut_off.into());
+        raise(&mut counts.longest_outage_micros, outage.as_micros());
+        raise(&mut counts.longest_partition_micros, partition.as_micros());
+        counts.holds += programs.held;
+        counts.stalls += self.cluster.pacing().stalled;
+        let runs = if is_short { &mut counts.shortened_runs } else { &mut counts.full_runs };
+        *runs += u64::from(has_passed);
+        counts.cut_off_failovers += u64::from(programs.is_cut_off);
         counts
     }
 

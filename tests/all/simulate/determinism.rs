@@ -4,7 +4,7 @@ use splitbrain::catalog::{AnyModel, Request};
 use splitbrain::engine::NoObserver;
 use splitbrain::explore::Limits;
 use splitbrain::shrink::Effort;
-use splitbrain::simulate::{Campaign, Sampler};
+use splitbrain::simulate::{Campaign, CampaignState, Sampler};
 use test_support::engine::{explore_model, request};
 
 /// Returns the full report of a simulation as JSON.
@@ -64,6 +64,40 @@ const GOLDEN: [(&str, &str, Sampler, &str, u64); 5] = [
     ("raft", "storm", Sampler::Both, "254576102aa211b2", 139_381),
     ("lock", "storm", Sampler::Both, "c5c9c8cae142e8b6", 19_591),
 ];
+
+/// Each revision of the simulator, with a fingerprint of its runs. Add a row, and never change one:
+/// saved campaigns of that revision would continue with other runs.
+const REVISIONS: &[(u64, u64)] = &[(4, 0x4f4a_97af_56dd_ffb7)];
+
+#[test]
+fn other_runs_need_another_revision() {
+    let catalog = crate::catalog();
+    let mut fingerprint = 0_u64;
+    for (name, scenario) in [
+        ("raft", "storm"),
+        ("lock", "storm"),
+        ("paxos", "storm"),
+        ("two_phase_commit", "storm"),
+        ("clocks", "storm-lamport"),
+        ("write_ahead_log", "storm"),
+    ] {
+        let model = catalog.model(name).expect("it is in the catalog");
+        // Forty runs have every kind. Tail runs are in a digest only if they are requested.
+        for sampler in [Sampler::NoTail, Sampler::Tail] {
+            let (request, campaign) = (request(scenario, None), Campaign::new(40, 1));
+            let result = model.simulate_with(&request, &campaign, sampler, None, &mut NoObserver);
+            let digest = u64::from_str_radix(&result.expect("it is listed").0.digest, 16);
+            fingerprint = fingerprint.rotate_left(7) ^ digest.expect("it is hexadecimal");
+        }
+    }
+
+    assert!(REVISIONS.is_sorted_by(|earlier, later| earlier.0 < later.0), "a revision has one row");
+    assert_eq!(
+        REVISIONS.last(),
+        Some(&(CampaignState::REVISION, fingerprint)),
+        "runs have changed: raise `CampaignState::REVISION`, and add it with {fingerprint:#x}"
+    );
+}
 
 #[test]
 fn different_seeds_and_different_runs_differ() {

@@ -241,7 +241,7 @@ fn a_short_fault_phase_leaves_time_to_warm_up() {
 }
 
 #[test]
-fn a_campaign_continues_with_the_kinds_of_run_that_it_began_with() {
+fn a_campaign_continues_only_with_the_kinds_of_run_that_it_began_with() {
     let scenario = writer().invariant(has_a_copy());
     let whole = Campaign { keep_going: true, ..Campaign::new(20, 1) };
     for sampler in [Sampler::Timed, Sampler::Both] {
@@ -253,9 +253,11 @@ fn a_campaign_continues_with_the_kinds_of_run_that_it_began_with() {
             (result.digest, result.paced, result.failure.map(|failure| failure.trace))
         };
         assert_eq!(
-            summary(simulated(&scenario, &rest, Sampler::Both)),
+            summary(simulated(&scenario, &rest, sampler)),
             summary(simulated(&scenario, &whole, sampler))
         );
+        let with_all = simulate_with(&scenario, &rest, Sampler::Both, &mut Saver::default());
+        assert_eq!(with_all.is_ok(), sampler == Sampler::Both);
     }
 }
 

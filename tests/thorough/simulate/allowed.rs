@@ -9,7 +9,7 @@ use splitbrain::{
     Scenario, To, Units, data, violated,
 };
 use test_support::engine::edited;
-use test_support::engine::{Saver, run_campaign, simulate_runs};
+use test_support::engine::{run_campaign, simulate_runs};
 use test_support::golden::{pin, pin_panic};
 use test_support::protocols::beacon::{Beacon, beacons};
 
@@ -65,23 +65,6 @@ fn without_faults_nothing_is_lost_and_nobody_crashes() {
     assert!(tally.pauses > 0 && tally.slowed > 0, "{tally:?}");
     let crashes = Campaign { plans: Plans::Preset(Preset::Crashes), ..Campaign::new(1, 1) };
     pin(&simulate(&beacons(3), &crashes, &mut NoObserver).expect_err("none may crash"));
-}
-
-#[test]
-fn a_campaign_that_sampled_every_kind_is_reported_but_not_resumed() {
-    let named = beacons(3)
-        .simulation(SimulationConfig::default().fault_kinds(FaultKinds::ALL).repeats(false));
-    let mut observer = Saver::default();
-    let original =
-        simulate(&named, &Campaign::new(40, 1), &mut observer).expect("a valid scenario");
-    let saved = observer.state();
-    let text = serde_json::to_string(&saved).expect("serializable");
-    assert!(!text.contains("as_allowed"), "as older ones are: {text}");
-
-    let from = |runs| Campaign { from: Some(Box::new(saved.clone())), ..Campaign::new(runs, 1) };
-    let report = run_campaign(&beacons(3), &from(40));
-    assert_eq!((report.runs, report.digest), (40, original.digest));
-    pin(&simulate(&beacons(3), &from(41), &mut NoObserver).expect_err("new runs would differ"));
 }
 
 /// A till that adds up the coins that it is given or notified of.

@@ -363,7 +363,7 @@ fn a_fault_that_cannot_be_injected_is_an_omission_or_an_error() {
 }
 
 #[test]
-fn a_campaign_from_before_crashes_were_corrected_is_not_continued() {
+fn a_campaign_of_another_revision_is_not_continued() {
     let scenario = once(true, RESTART);
     let mut saver = Saver::default();
     simulate(&scenario, &Campaign::new(1, 1), &mut saver).expect("a valid scenario");
@@ -372,10 +372,11 @@ fn a_campaign_from_before_crashes_were_corrected_is_not_continued() {
         simulate(&scenario, &campaign, &mut NoObserver).map(|simulated| simulated.runs)
     };
     assert_eq!(resume(saver.state()), Ok(9));
-    // An earlier release saved the plain fingerprint, of a first run that may not have changed.
-    let first = run(&scenario, &splitbrain::simulate::plan_of(&scenario, 1, 0), 1).digest;
-    pin(&resume(CampaignState { first_digest: format!("{first:016x}"), ..saver.state() })
-        .unwrap_err());
+    for revision in [CampaignState::REVISION - 1, CampaignState::REVISION + 1] {
+        let other = CampaignState { revision, release: "7.8.9".to_string(), ..saver.state() };
+        assert_eq!(resume(other.clone()).err(), other.revision_conflict());
+        pin(&resume(other).unwrap_err());
+    }
 }
 
 #[test]

@@ -214,8 +214,10 @@ fn a_campaign_continues_with_tail_runs_only_if_it_began_with_them() {
             (result.tail, result.failures, result.failure.map(|failure| failure.trace))
         };
         assert_eq!(
-            summary(simulated(&buggy(), &rest, Sampler::Both)),
+            summary(simulated(&buggy(), &rest, sampler)),
             summary(simulated(&buggy(), &whole, sampler))
         );
+        let with_all = simulate_with(&buggy(), &rest, Sampler::Both, &mut Saver::default());
+        assert_eq!(with_all.is_ok(), sampler == Sampler::Both);
     }
 }

@@ -18,7 +18,6 @@ use self::triggers::TriggerState;
 use crate::protocol::pacing::StepSummary;
 use crate::protocol::{NodeId, Span};
 use crate::simulate::plan::availability::FaultFilter;
-use crate::simulate::plan::program_fault::ProgramFault;
 use crate::simulate::plan::row::PacedFaults;
 use crate::simulate::plan::sampled::SampledRun;
 use crate::simulate::plan::strategy::{FaultChoice, PlanStrategy, pick, whole_millis};
@@ -237,11 +236,11 @@ impl Nemesis<'_> {
         let stream = &mut self.stream;
         let timed = |fault| TimedFault { at, lasts, fault };
         match tactic.action {
-            Action::Hold => vec![timed(ProgramFault::Hold { from: node, to: target }.into())],
+            Action::Hold => vec![timed(Fault::Hold { from: node, to: target })],
             Action::Stall => {
                 let calls = pick(stream, &STALL_CALLS);
                 let call = NonZeroU8::MIN.saturating_add(below(stream, calls) as u8);
-                vec![timed(ProgramFault::Stall { node: target, call }.into())]
+                vec![timed(Fault::Stall { node: target, call })]
             }
             Action::PauseClient => vec![timed(Fault::Pause(target))],
             Action::AlignClients => clients.into_iter().map(Fault::Pause).map(timed).collect(),

@@ -199,6 +199,7 @@ fn name(fault: &Fault) -> &'static str {
         Fault::Jump { .. } => "jump",
         Fault::Stuck(_) => "stuck",
         Fault::Smear { .. } => "smear",
+        Fault::Hold { .. } | Fault::Stall { .. } => unreachable!("only programs have it"),
     }
 }
 
