@@ -417,7 +417,7 @@ impl FailureReport {
         FailureReport {
             run: kept.run,
             invariant: kept.invariant.clone(),
-            reason: kept.failure(scenario).text(),
+            reason: kept.failure(scenario).describe(scenario),
             alike: kept.alike,
             seed,
             plan: plan.map(|plan| describe_plan(scenario, plan)).unwrap_or_default(),

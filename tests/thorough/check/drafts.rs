@@ -205,14 +205,14 @@ fn fitted_runs_accuse_no_protocol_that_is_only_waiting() {
 }
 
 #[test]
-fn a_campaign_that_was_not_fitted_explains_why_it_cannot_continue() {
+fn a_campaign_that_was_not_fitted_continues_only_unfitted() {
     let scenario = draft(1.s(), 60.s());
     let (earlier, mut saver) = (scenario.clone().simulation(unfitted()), Saver::default());
     simulate::simulate(&earlier, &Campaign::new(4, 1), &mut saver).expect("a valid scenario");
     let saved = saver.state();
     let resumed = Campaign { from: Some(Box::new(saved)), ..Campaign::new(8, 1) };
     let error = simulate::simulate(&scenario, &resumed, &mut NoObserver).expect_err("a refusal");
-    assert!(error.contains("did not fit runs to the timers"), "{error}");
+    assert!(error.contains("gave a different result"), "{error}");
     let continued = run_campaign(&earlier, &resumed);
     assert_eq!(continued.untested, run_campaign(&earlier, &Campaign::new(8, 1)).untested);
     assert!(continued.marks.is_empty());

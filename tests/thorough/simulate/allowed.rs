@@ -9,7 +9,7 @@ use splitbrain::{
     Scenario, To, Units, data, violated,
 };
 use test_support::engine::edited;
-use test_support::engine::{run_campaign, simulate_runs};
+use test_support::engine::simulate_runs;
 use test_support::golden::{pin, pin_panic};
 use test_support::protocols::beacon::{Beacon, beacons};
 
