@@ -35,7 +35,7 @@ pub use crate::testing::profile::profile_advice;
 pub use crate::testing::watch::LimitWatcher;
 pub use crate::util::names::choose_among;
 pub use crate::util::words::{escape_controls, invisible_character, printable};
-pub use crate::util::{exact, shell};
+pub use crate::util::{columns, exact, shell};
 
 // For the `play` page.
 pub use crate::play::live::{Action, LiveRun};

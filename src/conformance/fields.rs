@@ -14,8 +14,10 @@ use serde_json::{Map, Value as Json};
 use super::type_mismatch::TypeMismatch;
 use crate::protocol::{NodeId, Protocol, Summary};
 use crate::system::untyped::{AnyProtocol, EXPLICIT, Value, ValueRole, normalized_chars};
+use crate::util::columns::folded;
 use crate::util::lists::collect_by_insert;
-use crate::util::shape::{MAX_DEPTH, Shape, folded, unquoted};
+use crate::util::scan::unquoted;
+use crate::util::shape::{MAX_DEPTH, Shape};
 
 /// The column limit for displayed values.
 const MAX_WIDTH: usize = 160;

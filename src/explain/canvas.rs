@@ -3,6 +3,7 @@
 use std::fmt::Write;
 
 use crate::explain::rendered::StepKind;
+use crate::util::columns;
 
 /// The style sheet, light and dark, matching the `play` page. Epoch colours also differ in
 /// lightness, for print and for colour-blind readers (after Okabe and Ito, "Color Universal
@@ -98,9 +99,9 @@ impl Canvas {
     pub(super) fn text(&mut self, at: Point, anchor: Anchor, class: &str, text: &str) {
         let Point { x, y } = at;
         let anchor = anchor.name();
-        let text = escaped(text);
+        let (spaces, text) = (spaces(&[text]), escaped(text));
         self.element(format_args!(
-            "<text x=\"{x:.1}\" y=\"{y:.1}\" text-anchor=\"{anchor}\" class=\"{class}\">\
+            "<text x=\"{x:.1}\" y=\"{y:.1}\" text-anchor=\"{anchor}\" class=\"{class}\"{spaces}>\
              {text}</text>"
         ));
     }
@@ -110,10 +111,11 @@ impl Canvas {
         let Point { x, y } = at;
         let anchor = anchor.name();
         let gap = if action.is_empty() || effect.is_empty() { "" } else { " " };
+        let spaces = spaces(&[action, effect]);
         let action = escaped(action);
         let effect = escaped(effect);
         self.element(format_args!(
-            "<text x=\"{x:.1}\" y=\"{y:.1}\" text-anchor=\"{anchor}\">{action}{gap}\
+            "<text x=\"{x:.1}\" y=\"{y:.1}\" text-anchor=\"{anchor}\"{spaces}>{action}{gap}\
              <tspan class=\"came\">{effect}</tspan></text>"
         ));
     }
@@ -218,19 +220,25 @@ impl Canvas {
     }
 }
 
+/// Returns the attribute that keeps a run of spaces from being collapsed, if `texts` have one.
+fn spaces(texts: &[&str]) -> &'static str {
+    if texts.iter().any(|text| text.contains("  ")) { " xml:space=\"preserve\"" } else { "" }
+}
+
 /// Estimates the width of `text` in the widest of the common fonts.
 pub(super) fn width_of(text: &str, size: f64) -> f64 {
-    let width = |ch: char| match ch {
+    let width = |glyph: &str| match glyph.chars().next().unwrap_or(' ') {
+        _ if columns::width(glyph) > 1 => 1.05,
         'i' | 'j' | 'l' | '.' | ',' | ':' | ';' | '\'' | '|' | '!' | 'I' => 0.32,
         'f' | 't' | 'r' | '(' | ')' | '[' | ']' | ' ' | '-' | '/' => 0.4,
         'm' | 'w' | 'M' | 'W' | '★' | '…' | '→' | '@' | '%' => 0.95,
         ch if ch.is_uppercase() => 0.69,
         _ => 0.61,
     };
-    text.chars().map(width).sum::<f64>() * size
+    columns::glyphs(text).map(width).sum::<f64>() * size
 }
 
-/// Estimates how many characters fit into `width`.
+/// Estimates how many columns fit into `width`.
 pub(super) fn chars_in(width: f64, size: f64) -> usize {
     (width / (size * 0.56)).max(4.0) as usize
 }

@@ -1,14 +1,16 @@
 //! Short captions for the SVG diagram. `Vote { term: 1, granted: true }` becomes a badge with a 1
 //! and the text "Vote granted".
 
+use crate::explain::change::{NodeChange, Part};
 use crate::explain::highlights::Highlights;
-use crate::explain::markers::{CHOOSING, CLOCK_FIELD, ROLE, TIMERS, field_at};
-use crate::explain::notation::{Notation, split_outside};
+use crate::explain::notation::Notation;
 use crate::explain::rendered::{RenderedStep, RenderedTrace, StepKind};
-use crate::explain::renderer::NodeViews;
 use crate::protocol::StateView;
-use crate::util::changes::{ARROW, WHOLE_STATE, split_change};
-use crate::util::shape::{Shape, folded};
+use crate::util::changes::{Diff, WHOLE_STATE};
+use crate::util::columns::{folded, width};
+use crate::util::scan::{is_literal, outside_literals, replace_words, tokens};
+use crate::util::shape::Shape;
+use crate::util::words::to_strings;
 
 /// The maximum length of an event as a step's effect. A longer one is shown by its name alone.
 const MAX_EVENT_LEN: usize = 24;
@@ -56,13 +58,12 @@ pub(super) struct StepCaption {
 pub(super) struct Captioner<'a> {
     pub(super) trace: &'a RenderedTrace,
     pub(super) highlights: &'a Highlights,
-    pub(super) views: &'a NodeViews,
 }
 
 impl Captioner<'_> {
     /// Returns the name of each node, with its initial role unless all roles are the same.
     pub(super) fn node_titles(&self) -> Vec<String> {
-        let role = |node: usize| self.views.initial.get(node)?.as_deref()?.role_name();
+        let role = |node: usize| self.trace.initial_views.get(node)?.as_deref()?.role_name();
         let roles = Vec::from_iter((0..self.trace.nodes.len()).filter_map(role));
         let titles = self.trace.nodes.iter().enumerate().map(|(node, name)| match role(node) {
             Some(own) if roles.iter().any(|other| *other != own) => format!("{name}: {own}"),
@@ -71,14 +72,10 @@ impl Captioner<'_> {
         titles.collect()
     }
 
-    fn view_after(&self, step: &RenderedStep) -> Option<&StateView> {
-        self.views.after.get(step.number - 1)?.as_deref()
-    }
-
     fn snapshot_of(&self, view: &StateView, up: bool) -> NodeSnapshot {
         let mut snapshot = NodeSnapshot { up, ..NodeSnapshot::default() };
         for field in view.values() {
-            self.record_field(&mut snapshot, &field.name, &field.value.to_string());
+            self.record_field(&mut snapshot, &field.name, &field.value);
         }
         if let Some(role) = view.role_name() {
             (snapshot.role, snapshot.is_leader) = (role.to_string(), up && view.leads());
@@ -91,14 +88,15 @@ impl Captioner<'_> {
         let first = |node: usize| {
             let mut snapshot =
                 NodeSnapshot { up: !self.trace.down.contains(&node), ..NodeSnapshot::default() };
-            if let Some(Some(view)) = self.views.initial.get(node) {
+            if let Some(Some(view)) = self.trace.initial_views.get(node) {
                 return self.snapshot_of(view, snapshot.up);
             }
             // A field's initial value is the old value in its first change.
             let own = self.trace.steps.iter().filter(|step| step.node == node);
-            let changes = own.flat_map(|step| &step.changes).rev();
-            for (key, old, _) in changes.filter_map(|line| parse_change(line)) {
-                self.record_field(&mut snapshot, key, old);
+            for change in own.flat_map(|step| &step.diffs).rev() {
+                if let Diff::Replaced { old, .. } = &change.diff {
+                    self.record_field(&mut snapshot, &change.path, old);
+                }
             }
             snapshot
         };
@@ -108,11 +106,13 @@ impl Captioner<'_> {
             let mut next = snapshots[snapshots.len() - 1].clone();
             let snapshot = &mut next[step.node];
             snapshot.up = step.up;
-            for (key, _, new) in step.changes.iter().filter_map(|line| parse_change(line)) {
-                self.record_field(snapshot, key, new);
+            for change in &step.diffs {
+                if let Diff::Replaced { new, .. } = &change.diff {
+                    self.record_field(snapshot, &change.path, new);
+                }
             }
             snapshot.is_leader &= snapshot.up;
-            if let Some(view) = self.view_after(step) {
+            if let Some(view) = &step.view {
                 *snapshot = self.snapshot_of(view, step.up);
             }
             snapshots.push(next);
@@ -121,7 +121,8 @@ impl Captioner<'_> {
     }
 
     /// Records a field of a node, if it is highlighted.
-    fn record_field(&self, snapshot: &mut NodeSnapshot, key: &str, value: &str) {
+    fn record_field(&self, snapshot: &mut NodeSnapshot, key: &str, value: &Shape) {
+        let value = &value.to_string();
         if self.highlights.roles.contains(&key) {
             snapshot.role = variant_name(value).to_string();
             snapshot.is_leader =
@@ -142,8 +143,11 @@ impl Captioner<'_> {
     }
 
     /// Parses an epoch. `2.n1` is a round and a node; of any other value only the first number is
-    /// used.
+    /// used. A badge cannot stand for a string.
     fn epoch_of(&self, value: &str) -> Option<Epoch> {
+        if tokens(value).any(|(_, token)| is_literal(token)) {
+            return None;
+        }
         let chars: Vec<char> = value.chars().collect();
         let starts_number = |at: usize| {
             let follows =
@@ -180,15 +184,22 @@ impl Captioner<'_> {
         });
         let is_shown = |key: &str| epoch.as_ref().is_none_or(|(epoch, _)| epoch != key);
         let rest = fields.iter().filter(|(key, value)| is_shown(key) && !is_omitted(key, value));
-        let rest = rest.map(|(key, value)| match value.to_string().as_str() {
-            "true" => spaced(key),
-            "false" => format!("not {}", spaced(key)),
-            _ => format!("{} {}", spaced(key), self.format_value(key, value)).trim().to_string(),
-        });
+        let rest = rest.map(|(key, value)| self.format_field(key, value));
         let rest = rest.collect::<Vec<_>>().join(", ");
         let name = self.with_names(&name);
         let text = format!("{name} {rest}").trim().to_string();
         (epoch.map(|(_, epoch)| epoch), name, text)
+    }
+
+    /// Formats a field with its name: `at 2`, `not granted`.
+    fn format_field(&self, key: &str, value: &Shape) -> String {
+        let name = self.key_words(key);
+        let text = match value.to_string().as_str() {
+            "true" => name,
+            "false" => format!("not {name}"),
+            _ => format!("{name} {}", self.format_value(key, value)),
+        };
+        text.trim().to_string()
     }
 
     /// Formats a field's value without brackets, empty parts, or a repetition of the field's name.
@@ -199,8 +210,9 @@ impl Captioner<'_> {
         }
         let shown =
             fields.iter().filter(|(key, value)| fields.len() == 1 || !is_omitted(key, value));
-        let shown =
-            shown.map(|(key, value)| format!("{} {}", spaced(key), self.format_value(key, value)));
+        let shown = shown.map(|(key, value)| {
+            format!("{} {}", self.key_words(key), self.format_value(key, value))
+        });
         let shown: Vec<String> = shown.map(|part| part.trim().to_string()).collect();
         let name = if key.contains(&name.to_lowercase()) || name == "Some" { "" } else { &name };
         format!("{name} {}", shown.join(", ")).trim().to_string()
@@ -208,20 +220,15 @@ impl Captioner<'_> {
 
     /// Replaces node ids with their names, and `None` with `none`.
     fn with_names(&self, text: &str) -> String {
-        if self.trace.runs_programs() {
-            return self.trace.with_names(text);
-        }
-        let mut named = String::new();
-        for word in text.split_inclusive(|ch: char| !ch.is_alphanumeric() && ch != '_') {
-            let end = word.trim_end_matches(|ch: char| !ch.is_alphanumeric() && ch != '_');
-            let node = end.strip_prefix('n').and_then(|node| node.parse::<usize>().ok());
-            match node.and_then(|node| self.trace.nodes.get(node)) {
-                Some(name) => named.push_str(&word.replacen(end, name, 1)),
-                None if end == "None" => named.push_str(&word.replacen(end, "none", 1)),
-                None => named.push_str(word),
-            }
-        }
-        named
+        let lower = |[_, word, _]: [&str; 3]| {
+            (word == "None" && !self.trace.runs_programs).then(|| "none".to_string())
+        };
+        self.trace.with_names(&replace_words(text, &lower))
+    }
+
+    /// Returns the name of a field or the key of a map as words.
+    fn key_words(&self, key: &str) -> String {
+        self.trace.with_names(&outside_literals(key, &|part| part.replace(['_', '.'], " ")))
     }
 
     /// Returns the caption of a step. An ellipsis marks anything that was left out.
@@ -233,30 +240,30 @@ impl Captioner<'_> {
     ) -> StepCaption {
         if !self.trace.has_nodes() {
             // A transition system has no other nodes, so the caption can use the whole row.
-            let effect = folded(&step.changes.join(", "), MAX_ACTION_LEN);
+            let effect = folded(&to_strings(&step.diffs).join(", "), MAX_ACTION_LEN);
             return StepCaption {
                 epoch: None,
-                action: folded(&step.label, MAX_ACTION_LEN),
+                action: folded(&self.trace.label_of(step), MAX_ACTION_LEN),
                 effect,
             };
         }
         let shape = Shape::parse_simplified(&step.subject);
         let (epoch, _, mut text) = self.summarize(&shape);
-        if epoch.is_none() && self.view_after(step).is_some() && !text.is_empty() {
+        if epoch.is_none() && step.view.is_some() && !text.is_empty() {
             // Values such as sets need their brackets.
             text = self.with_names(&Notation::default().format(&shape, ""));
         }
         let describe = |text: &str| match step.kind {
             StepKind::Deliver | StepKind::Action => text.to_string(),
             StepKind::Timeout if text.is_empty() => "timeout".to_string(),
-            StepKind::Timeout if self.view_after(step).is_some() => format!("{text} timeout"),
+            StepKind::Timeout if step.view.is_some() => format!("{text} timeout"),
             StepKind::Timeout => text.to_string(),
             StepKind::Input => match &step.client {
                 Some(client) => format!("{client} sends {text}"),
                 None => text.to_string(),
             },
             // The effect names the clock.
-            StepKind::Tick if self.view_after(step).is_some() => "tick".to_string(),
+            StepKind::Tick if step.view.is_some() => "tick".to_string(),
             StepKind::Tick => "clock ticks".to_string(),
             StepKind::Crash => "crashes".to_string(),
             StepKind::Restart => "restarts".to_string(),
@@ -278,52 +285,52 @@ impl Captioner<'_> {
         after: &NodeSnapshot,
         restarts: bool,
     ) -> String {
-        let format = |value: &str| Notation::default().format(&Shape::parse(value), "");
-        let mut parts = Vec::from_iter(step.events.iter().map(|event| format(event)));
-        for (key, diff) in step.changes.iter().filter_map(|line| split_outside(line, ": ")) {
-            let new = split_outside(diff, ARROW).map_or(diff, |(_, new)| new);
-            match key {
-                ROLE => {
-                    parts.insert(0, format!("{}{new}", if after.is_leader { "★ " } else { "" }))
+        let format = |value: &Shape| Notation::default().format(value, "");
+        let mut parts = Vec::from_iter(step.events.iter().map(|it| format(&Shape::parse(it))));
+        for change in step.diffs.iter().filter(|change| change.part != Part::Timers) {
+            let value = match &change.diff {
+                Diff::Replaced { new, .. } | Diff::Set(new) if change.part == Part::Role => {
+                    parts.insert(0, format!("{}{new}", if after.is_leader { "★ " } else { "" }));
+                    continue;
                 }
                 // The badge has the epoch.
-                _ if key == TIMERS || self.highlights.epochs.contains(&key) => {}
-                _ if new == "None" && !parts.is_empty() && !restarts => {}
-                _ => {
-                    let value = match new.strip_prefix("+ ") {
-                        Some(added) => {
-                            format!("+{}", format(&Shape::parse(added).folded(MAX_EVENT_LEN)))
-                        }
-                        None => format(new),
-                    };
-                    let key = field_at(step.kind, key).unwrap_or(key);
-                    parts.push(format!("{} {value}", key.replace('_', " ")));
+                _ if self.highlights.epochs.contains(&change.path.as_str()) => continue,
+                Diff::Replaced { new, .. } | Diff::Set(new) => {
+                    if is_none(new) && !parts.is_empty() && !restarts {
+                        continue;
+                    }
+                    format(new)
                 }
-            }
+                Diff::Edited { removed: None, added: Some(added) } => {
+                    format!("+{}", format(&added.folded(MAX_EVENT_LEN)))
+                }
+                edit @ Diff::Edited { .. } => edit.to_string(),
+            };
+            let key = change.field().unwrap_or(&change.path);
+            parts.push(format!("{} {value}", outside_literals(key, &|it| it.replace('_', " "))));
         }
-        while parts.len() > 1 && parts.join(", ").chars().count() > MAX_EFFECTS_LEN {
+        while parts.len() > 1 && width(&parts.join(", ")) > MAX_EFFECTS_LEN {
             parts.pop();
         }
-        self.with_names(&parts.join(", "))
+        Vec::from_iter(parts.iter().map(|part| self.with_names(part))).join(", ")
     }
 
     /// Summarises a step's effect: the node's new role, or else an event, or else a changed field.
     fn effect(&self, step: &RenderedStep, before: &NodeSnapshot, after: &NodeSnapshot) -> String {
         let restarts = matches!(step.kind, StepKind::Restart | StepKind::Wiped);
         if let Some(choices) = step.choices().filter(|_| restarts || !step.up) {
-            return format!("{CHOOSING} {choices}");
+            return format!("choosing {choices}");
         }
         if !step.up {
             // Captions omit timers, except where losing one may be why a run does not recover.
-            let mut changes = step.changes.iter().filter_map(|line| split_change(line));
-            return match changes.find(|(path, _)| *path == TIMERS) {
-                Some((_, lost)) if !self.trace.shown_remarks().is_empty() => {
-                    format!("{TIMERS} {}", self.with_names(lost))
+            return match step.diffs.iter().find(|change| change.part == Part::Timers) {
+                Some(lost) if !self.trace.remarks.is_empty() => {
+                    format!("timers {}", self.with_names(&lost.diff.to_string()))
                 }
                 _ => String::new(),
             };
         }
-        if self.view_after(step).is_some() {
+        if step.view.is_some() {
             return self.described_effect(step, after, restarts);
         }
         if before.role != after.role && !restarts {
@@ -331,39 +338,22 @@ impl Captioner<'_> {
         }
         if let Some(event) = step.events.first() {
             let (_, name, text) = self.summarize(&Shape::parse_simplified(event));
-            return if text.chars().count() < MAX_EVENT_LEN { text } else { name };
+            return if width(&text) < MAX_EVENT_LEN { text } else { name };
         }
-        let is_plain = |key: &str| {
+        let is_plain = |(change, key): &(&NodeChange, &str)| {
             let Highlights { epochs, roles, .. } = self.highlights;
-            let known = epochs.iter().chain(*roles).any(|name| *name == key);
+            let known = epochs.iter().chain(*roles).any(|name| name == key);
             let is_name = key.chars().all(|ch| ch.is_alphanumeric() || ch == '_');
-            !known && (is_name || key == CLOCK_FIELD)
+            !known && (is_name || change.part == Part::ClockField)
         };
-        let changes = step.changes.iter().filter_map(|line| split_change(line));
-        let mut fields =
-            changes.filter_map(|(path, diff)| Some((field_at(step.kind, path)?, diff)));
-        let change = fields.find(|(key, _)| is_plain(key));
-        change.map_or(String::new(), |(key, diff)| {
-            let new = diff.rsplit(ARROW).next().unwrap_or(diff);
-            let key = if step.kind == StepKind::Start || key == WHOLE_STATE { "" } else { key };
-            match new {
-                "true" => spaced(key),
-                "false" => format!("not {}", spaced(key)),
-                // A partial value would be meaningless here.
-                _ if new.contains(['…', '−', '+']) => String::new(),
-                _ => format!("{} {}", spaced(key), self.format_value(key, &Shape::parse(new))),
-            }
-            .trim()
-            .to_string()
-        })
+        let mut fields = step.diffs.iter().filter_map(|change| Some((change, change.field()?)));
+        let Some((change, key)) = fields.find(is_plain) else { return String::new() };
+        // A partial value would be meaningless here.
+        match change.diff.new_value().filter(|new| !new.to_string().contains('…')) {
+            Some(new) => self.format_field(if key == WHOLE_STATE { "" } else { key }, new),
+            None => String::new(),
+        }
     }
-}
-
-/// Splits a change such as `term: 1 → 2` into its key, old value and new value.
-fn parse_change(line: &str) -> Option<(&str, &str, &str)> {
-    let (key, diff) = split_change(line)?;
-    let (old, new) = diff.split_once(ARROW)?;
-    Some((key, old, new))
 }
 
 /// Returns the variant name at the start of `text`.
@@ -404,8 +394,8 @@ fn is_omitted(key: &str, value: &Shape) -> bool {
     is_empty && !key.is_empty()
 }
 
-fn spaced(name: &str) -> String {
-    name.replace(['_', '.'], " ")
+fn is_none(value: &Shape) -> bool {
+    matches!(value, Shape::Atom(text) if text == "None")
 }
 
 #[cfg(test)]
@@ -417,11 +407,7 @@ mod tests {
     #[test]
     fn captions_include_all_nonempty_fields() {
         let trace = render(&scenario(3).names(&["ann", "bob"]), &[], None);
-        let captioner = Captioner {
-            trace: &trace,
-            highlights: &Highlights::default(),
-            views: &NodeViews::default(),
-        };
+        let captioner = Captioner { trace: &trace, highlights: &Highlights::default() };
         for (printed, expected) in [
             ("LearnCommitPoint { at: 0, from: 1 }", "LearnCommitPoint at 0, from 1"),
             ("Pour(0, 0)", "Pour 0, 0"),

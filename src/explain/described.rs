@@ -3,14 +3,14 @@
 //! A description that panics must not hide a counterexample, so the `Debug` output takes its place.
 //! The `play` page reports the panic of a view.
 
-use crate::explain::markers::{ROLE, as_fields};
+use crate::explain::change::NodeChange;
 use crate::explain::notation::abbreviate;
 use crate::explain::rendered::{RenderedStep, StepKind};
 use crate::protocol::node::try_user_code;
 use crate::protocol::state_view::ViewValue;
 use crate::protocol::{Label, NodeId, Protocol, StateView};
 use crate::system::untyped::{AnyAct, AnyNode, AnyScenario, Value};
-use crate::util::changes::{ARROW, field_changes};
+use crate::util::changes::{Change, Diff, field_changes};
 use crate::util::shape::{Shape, simplified_debug};
 
 /// The name of a described state without a role. Diagrams leave it out.
@@ -30,8 +30,8 @@ pub(crate) enum Wording<'a> {
 /// The values of a step that the protocol may describe.
 pub(super) struct StepValues<'a> {
     pub(super) act: &'a AnyAct,
-    /// The step's node before and after it, and their views.
-    pub(super) nodes: (&'a AnyNode, &'a AnyNode),
+    pub(super) has_clock: bool,
+    /// The views of the step's node before and after it.
     pub(super) views: Option<(&'a StateView, &'a StateView)>,
     pub(super) sends: &'a [(NodeId, Value)],
     pub(super) events: &'a [Value],
@@ -125,45 +125,40 @@ impl Wording<'_> {
             sent.message = self.message(scenario, message);
         }
 
-        // The changes to the node's clock and timers follow those to its state.
-        let (old, new) = values.nodes;
-        let of_node = usize::from(old.clock != new.clock) + usize::from(step.changes_timers());
-        let (of_state, of_node) = step.changes.split_at(step.changes.len().saturating_sub(of_node));
-        let of_state = match values.views {
-            Some((before, after)) => as_fields(view_changes(before, after, step.kind, width), new),
-            None => of_state.to_vec(),
-        };
+        let (mut of_state, of_node): (Vec<_>, Vec<_>) =
+            step.diffs.iter().cloned().partition(|change| change.field().is_some());
+        if let Some((before, after)) = values.views {
+            let changes = view_changes(before, after, step.kind, width).into_iter();
+            of_state = changes.map(|it| NodeChange::of_state(it, values.has_clock)).collect();
+        }
         let events = self.events(scenario, values.events);
 
         // A step must not seem to have no effect because the description leaves all of it out.
         if !of_state.is_empty() || !events.is_empty() || !step.sends.is_empty() {
-            (step.changes, step.events) = ([&of_state, of_node].concat(), events);
+            (step.diffs, step.events) = ([of_state, of_node].concat(), events);
         }
     }
 
     fn rewrite_subject(self, scenario: &AnyScenario, step: &mut RenderedStep, act: &AnyAct) {
-        let (old, new) = match act {
+        match act {
             AnyAct::Deliver { message, .. }
             | AnyAct::Drop { message, .. }
-            | AnyAct::Duplicate { message, .. } => (message, self.message(scenario, message)),
-            AnyAct::Input { client, input } => match self.input(scenario, input) {
+            | AnyAct::Duplicate { message, .. } => {
+                // The subject may also name a connection.
+                let described = self.message(scenario, message);
+                step.subject = step.subject.replacen(&simplified_debug(message), &described, 1);
+            }
+            AnyAct::Input { input, .. } => match self.input(scenario, input) {
                 (text, Some(source)) => {
-                    let with_client = format!("{} of {client}", step.subject);
                     step.subject = format!("{} from {source}", abbreviate(&text));
-                    step.label = step.label.replacen(&with_client, &step.subject, 1);
+                    step.label_parts.party.clear();
                     step.client = None;
-                    return;
                 }
-                (text, None) => (input, text),
+                (text, None) => step.subject = text,
             },
             AnyAct::Timeout(_) | AnyAct::Tick | AnyAct::Crash | AnyAct::Restart | AnyAct::Wiped => {
-                return;
             }
-        };
-        // The subject may also name a connection, and the label starts with a verb.
-        let subject = step.subject.replacen(&simplified_debug(old), &new, 1);
-        step.label = step.label.replacen(&format!(" {}", step.subject), &format!(" {subject}"), 1);
-        step.subject = subject;
+        }
     }
 }
 
@@ -200,30 +195,33 @@ pub(super) fn view_shape(view: &StateView, convert: &dyn Fn(&Shape) -> Shape) ->
     }
 }
 
-/// Returns the differences between two views of a node, one per line.
+/// Returns the differences between two views of a node.
 fn view_changes(
     before: &StateView,
     after: &StateView,
     kind: StepKind,
     width: usize,
-) -> Vec<String> {
-    let mut lines = Vec::new();
+) -> Vec<Change> {
+    let mut changes = Vec::new();
     if before == after {
-        return lines;
+        return changes;
     }
     let has_new_role = before.role_name() != after.role_name();
     if has_new_role {
-        let [old, new] = [before, after].map(|view| view.role_name().unwrap_or("None"));
-        lines.push(format!("{ROLE}: {old}{ARROW}{new}"));
+        let [old, new] =
+            [before, after].map(|view| Shape::Atom(view.role_name().unwrap_or("None").to_string()));
+        changes.push(Change { path: "role".to_string(), diff: Diff::Replaced { old, new } });
     }
 
     let mut old_values = before.values_beside(after);
     for ViewValue { name, value, is_shown } in after.values_beside(before) {
         match old_values.iter().position(|old| old.name == name) {
             Some(at) => {
-                lines.extend(field_changes(&name, &old_values.remove(at).value, &value, width))
+                changes.extend(field_changes(&name, &old_values.remove(at).value, &value, width))
             }
-            None if is_shown => lines.push(format!("{name}: {}", value.folded(width))),
+            None if is_shown => {
+                changes.push(Change { path: name, diff: Diff::Set(value.folded(width)) })
+            }
             None => {}
         }
     }
@@ -231,8 +229,8 @@ fn view_changes(
     // The fields of a former role go without saying, unless a restart loses them.
     if !has_new_role || matches!(kind, StepKind::Restart | StepKind::Wiped) {
         for old in old_values.iter().filter(|old| old.is_shown) {
-            lines.extend(field_changes(&old.name, &old.value, &Shape::parse("None"), width));
+            changes.extend(field_changes(&old.name, &old.value, &Shape::parse("None"), width));
         }
     }
-    lines
+    changes
 }

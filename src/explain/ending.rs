@@ -1,6 +1,5 @@
 //! Describes a rendered trace as a whole: its title, its length and how it ended.
 
-use crate::explain::markers::has_no_remarks;
 use crate::explain::rendered::{Ending, RenderedTrace};
 use crate::util::words::pluralize;
 
@@ -25,7 +24,7 @@ impl RenderedTrace {
     pub fn describe_continuation(&self, saved: usize, minimality: &str) -> Option<String> {
         let total = self.number_of(self.steps.len());
         let stalls = matches!(self.ending, Ending::Stalls { .. });
-        (total > saved && !stalls && !has_no_remarks(&self.remarks)).then(|| {
+        (total > saved && !stalls && !self.remarks.is_empty()).then(|| {
             format!(
                 "{}: {saved} to a bad state ({minimality}), then {} without recovery",
                 pluralize(total, "step"),

@@ -2,12 +2,12 @@
 
 use serde::Serialize;
 
-use crate::explain::markers::TIMERS;
-use crate::explain::notation::{Notation, abbreviate, push_unique, split_outside};
+use crate::explain::change::{NodeChange, Part};
+use crate::explain::notation::{Notation, abbreviate, push_unique};
 use crate::explain::rendered::{RenderedStep, RenderedTrace, StepKind};
-use crate::protocol::NodeId;
-use crate::util::changes::{ARROW, WHOLE_STATE};
-use crate::util::words::pluralize;
+use crate::explain::step_words::named;
+use crate::util::changes::Diff;
+use crate::util::words::{pluralize, to_strings};
 
 /// The most steps in a round, not counting ticks.
 const MAX_ROUND: usize = 24;
@@ -29,7 +29,7 @@ pub(crate) struct Fold {
 impl RenderedTrace {
     /// Returns the folds of the trace. They include none of the steps `kept`.
     pub(super) fn folds(&self, kept: &[usize]) -> Vec<Fold> {
-        if self.runs_programs() {
+        if self.runs_programs {
             return Vec::new();
         }
         let mut breaks = Vec::from_iter(self.remarks.iter().map(|(after, _)| *after));
@@ -142,7 +142,7 @@ fn repetition(patterns: &[Pattern], at: usize) -> (usize, usize) {
 /// Returns whether a step only advances a clock.
 pub(super) fn is_idle_tick(step: &RenderedStep) -> bool {
     step.kind == StepKind::Tick
-        && step.changes.len() < 2
+        && step.diffs.len() < 2
         && step.sends.is_empty()
         && step.events.is_empty()
 }
@@ -157,7 +157,8 @@ struct Pattern {
 
 impl Pattern {
     fn of(step: &RenderedStep) -> Pattern {
-        let RenderedStep { node, from, label, events, changes, .. } = step;
+        let RenderedStep { node, from, events, .. } = step;
+        let (label, changes) = (&step.label_parts.around(&step.subject), to_strings(&step.diffs));
         let is_exact = matches!(step.kind, StepKind::Input | StepKind::Action);
         let mut text = format!("{node} {from:?} {events:?} {}", if is_exact { label } else { "" });
         let mut numbers = Vec::new();
@@ -182,7 +183,7 @@ impl Pattern {
 
 fn step_name(step: &RenderedStep, notation: &Notation) -> String {
     let name = notation.name(&step.subject);
-    let verb = step.label.split(' ').next().unwrap_or_default();
+    let verb = &step.label_parts.verb;
     match step.kind {
         StepKind::Action => abbreviate(&step.subject),
         _ if name.is_empty() => verb.to_string(),
@@ -199,59 +200,54 @@ fn net_changes(steps: &[RenderedStep], nodes: &[String], with_paths: bool) -> Ve
         // The node's clock is no part of its state, even if a field has the same name.
         let (mut paths, mut of_state, mut of_clock) = (Vec::new(), Vec::new(), Vec::new());
         for step in steps.iter().filter(|step| step.node == node) {
-            let is_tick = step.kind == StepKind::Tick;
-            let changes = step.changes.iter().filter_map(|line| split_outside(line, ": "));
-            for change @ (path, _) in changes.filter(|(path, _)| *path != TIMERS) {
-                push_unique(&mut paths, (path, is_tick));
-                if is_tick { of_clock.push(change) } else { of_state.push(change) }
+            for change in step.diffs.iter().filter(|change| change.part != Part::Timers) {
+                let is_clock = change.part == Part::Clock;
+                push_unique(&mut paths, (&change.path, is_clock));
+                if is_clock { of_clock.push(change) } else { of_state.push(change) }
             }
         }
 
-        for (path, is_tick) in paths {
-            let changes = if is_tick { &of_clock } else { &of_state };
-            let Some(diff) = net_change(path, changes) else { continue };
-            let text = if with_paths { format!("{path} {diff}") } else { diff };
+        for (path, is_clock) in paths {
+            let changes = if is_clock { &of_clock } else { &of_state };
+            let Some(diff) = net_change(path, changes, nodes) else { continue };
+            let text = if with_paths { format!("{} {diff}", named(path, nodes)) } else { diff };
             match differences.iter_mut().find(|(known, _)| *known == text) {
                 Some((_, names)) => names.push(name),
                 None => differences.push((text, vec![name])),
             }
         }
     }
-    let name_of = |node: NodeId| nodes.get(node.index()).cloned().unwrap_or_default();
     let describe = |(text, names): &(String, Vec<&str>)| {
-        format!("{} {}", names.join(" & "), NodeId::replace_ids(text, &name_of)).trim().to_string()
+        format!("{} {text}", names.join(" & ")).trim().to_string()
     };
     differences.iter().map(describe).collect()
 }
 
-/// Describes the net effect on `path` of a node's `changes`, each a path and a difference. Returns
-/// `None` if there is none, or if it is part of the effect on an enclosing value.
-fn net_change(path: &str, changes: &[(&str, &str)]) -> Option<String> {
+/// Describes the net effect on `path` of a node's `changes`. Returns `None` if there is none, or if it
+/// is part of the effect on an enclosing value.
+fn net_change(path: &str, changes: &[&NodeChange], nodes: &[String]) -> Option<String> {
     let is_within = |inner: &str, outer: &str| {
         inner.strip_prefix(outer).is_some_and(|rest| rest.starts_with(['.', '[']))
     };
-    if changes.iter().any(|(other, _)| is_within(path, other)) {
+    if changes.iter().any(|change| is_within(path, &change.path)) {
         return None;
     }
-    // This is either the whole state or a field of that name, so it may enclose any field.
-    let may_be_whole =
-        changes.iter().any(|(path, diff)| *path == WHOLE_STATE && diff.contains(['{', '(', '[']));
-    let is_own = |other: &str| other == path || is_within(other, path);
-    let may_overlap = |pair: [&str; 2]| may_be_whole && pair.contains(&WHOLE_STATE);
-    let mut related =
-        changes.iter().filter(|(other, _)| is_own(other) || may_overlap([path, other]));
+    let is_own = |change: &NodeChange| change.path == path || is_within(&change.path, path);
+    let is_whole = changes.iter().any(|change| change.part == Part::State && change.path == path);
+    let mut related = changes.iter().filter(|it| is_whole || is_own(it) || it.part == Part::State);
     // The values around the steps are known only if the first and the last change replace them.
-    let ends = [related.clone().next()?, related.next_back()?]
-        .map(|(other, diff)| split_outside(diff, ARROW).filter(|_| *other == path));
-    if let [Some((old, _)), Some((_, new))] = ends {
-        let (old, new) = (abbreviate(old), abbreviate(new));
+    let ends = [related.clone().next()?, related.next_back()?];
+    if let [Diff::Replaced { old, .. }, Diff::Replaced { new, .. }] = ends.map(|it| &it.diff)
+        && ends.iter().all(|change| change.path == path)
+    {
+        let [old, new] = [old, new].map(|value| named(&abbreviate(&value.to_string()), nodes));
         if old != new {
             return Some(format!("{old}→{new}"));
         } else if !old.contains('…') {
             return None;
         }
     }
-    let count = changes.iter().filter(|(other, _)| is_own(other)).count();
+    let count = changes.iter().filter(|change| is_own(change)).count();
     Some(format!("changes {}", pluralize(count, "time")))
 }
 
@@ -264,14 +260,14 @@ mod tests {
     /// delivery that emits its number. A lower-case letter has another value.
     fn folds(trace: &str, breaks: &[usize], kept: &[usize]) -> Vec<Fold> {
         let steps = (1..).zip(trace.chars()).map(|(number, ch)| {
-            let (kind, path) =
-                if ch == '.' { (StepKind::Tick, "clock") } else { (StepKind::Deliver, "seen") };
+            let kind = if ch == '.' { StepKind::Tick } else { StepKind::Deliver };
             let count =
                 trace[..number].chars().filter(|other| (*other == '.') == (ch == '.')).count();
-            let change = format!("{path}: {} → {count}", count - 1);
+            let field = if ch == '.' { "clock" } else { "seen" };
+            let states = [count - 1, count].map(|count| format!("S {{ {field}: {count} }}"));
             let subject = format!("{}({})", ch.to_uppercase(), u8::from(ch.is_lowercase()));
             let events = Vec::from_iter((ch == '!').then(|| number.to_string()));
-            RenderedStep { number, kind, events, ..rendered_step(&subject, &[&change]) }
+            RenderedStep { number, kind, events, ..rendered_step(&subject, &states[0], &states[1]) }
         });
         find_folds(&Vec::from_iter(steps), &["ann".to_string()], breaks, kept)
     }
@@ -301,16 +297,31 @@ mod tests {
 
     #[test]
     fn a_change_of_a_part_is_not_taken_for_the_net_effect() {
-        for (changes, expected) in [
-            (&["a: None → A { b: 0 }", "a.b: 0 → 1", "a: A { b: 1 } → None"][..], &[][..]),
-            (&["a: None → A { b: 0 }", "a.b: 0 → 1"], &["a changes 2 times"]),
-            (&["a[0]: 1 → 2", "a: − [2]", "ab: 0 → 1"], &["a changes 2 times", "ab 0→1"]),
-            (&["a: [1, …] → []", "a: [] → [1, …]"], &["a changes 2 times"]),
-            (&["b: 0 → 1", "state: A { b: 1 } → B"], &["b changes 1 time", "state changes 1 time"]),
-            (&["b: 0 → 1", "state: A → B"], &["b 0→1", "state A→B"]),
+        let long = format!("S {{ a: Some({:?}) }}", "x".repeat(200));
+        for (states, expected) in [
+            (
+                &["S { a: None }", "S { a: A { b: 0 } }", "S { a: A { b: 1 } }", "S { a: None }"][..],
+                &[][..],
+            ),
+            (
+                &["S { a: None }", "S { a: A { b: 0 } }", "S { a: A { b: 1 } }"],
+                &["a changes 2 times"],
+            ),
+            (
+                &["S { a: [1], ab: 0 }", "S { a: [2], ab: 0 }", "S { a: [], ab: 1 }"],
+                &["a changes 2 times", "ab 0→1"],
+            ),
+            (&[&long, "S { a: None }", &long], &["a changes 2 times"]),
+            (&["A { b: 0 }", "A { b: 1 }", "B"], &["b changes 1 time", "state changes 1 time"]),
+            (
+                &["S { b: 0, state: A }", "S { b: 1, state: A }", "S { b: 1, state: B }"],
+                &["b 0→1", "state A→B"],
+            ),
+            (&["S { a: \"1 → 2\" }", "S { a: \"n0\" }"], &["a \"1 → 2\"→\"n0\""]),
         ] {
-            let steps = Vec::from_iter(changes.iter().map(|line| rendered_step("A", &[line])));
-            assert_eq!(net_changes(&steps, &[String::new()], true), expected, "{changes:?}");
+            let steps = states.windows(2).map(|pair| rendered_step("A", pair[0], pair[1]));
+            let found = net_changes(&Vec::from_iter(steps), &[String::new()], true);
+            assert_eq!(found, expected, "{states:?}");
         }
     }
 

@@ -5,14 +5,15 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value as Json, json};
 
+use crate::explain::label::describe_step;
 use crate::explain::liveness::Unrecovered;
-use crate::explain::renderer::describe_step;
 use crate::protocol::{Links, NodeId, Shared};
 use crate::system::replay::{try_step, without_monitors};
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyNode, AnyScenario, AnyStep, Value};
 use crate::system::{SearchState, Start};
-use crate::util::shape::{Shape, simplified_debug, unquoted};
+use crate::util::scan::unquoted;
+use crate::util::shape::{Shape, simplified_debug};
 
 /// The states of a trace. They share most nodes and messages, so each of those is converted once.
 struct ItfTrace {

@@ -137,7 +137,7 @@ pub(crate) fn render_undecided(
 ) -> UndecidedRun {
     let steps = [trace, &run.steps].concat();
     // What keeps growing may be a field that the protocol's description leaves out.
-    let mut rendered = render_from(&without_monitors(scenario), None, &steps, Wording::Debug).trace;
+    let mut rendered = render_from(&without_monitors(scenario), None, &steps, Wording::Debug).0;
     rendered.remarks = vec![faults_stop(scenario, trace, &run)];
     rendered.remarks.extend(
         run.loop_start

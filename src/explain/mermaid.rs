@@ -3,17 +3,16 @@
 use std::fmt::Write;
 
 use crate::explain::ending::Footer;
-use crate::explain::markers::CHOOSING;
 use crate::explain::rendered::{Ending, RenderedStep, RenderedTrace, StepKind};
-use crate::explain::text::wrap;
-use crate::util::shape::folded;
+use crate::util::columns::{folded, wrap};
+use crate::util::words::to_strings;
 
 /// The widths at which a note and a message wrap.
 const NOTE_WIDTH: usize = 44;
 const MESSAGE_WIDTH: usize = 60;
 /// The most events and changes in a note.
 const MAX_EFFECTS: usize = 5;
-/// The most characters of one message, event or change.
+/// The most columns of one message, event or change.
 const MAX_CHARS: usize = 400;
 
 impl RenderedTrace {
@@ -63,7 +62,7 @@ impl RenderedTrace {
         let node = step.node;
         let number = self.number_of(step.number);
         let subject = folded(&self.with_names(&step.subject), MAX_CHARS);
-        let effects = self.events_of(step).into_iter().chain(self.changes_of(step));
+        let effects = self.events_of(step).into_iter().chain(to_strings(&self.changes_of(step)));
         let mut notes: Vec<String> = effects.map(|line| folded(&line, MAX_CHARS)).collect();
         if notes.len() > MAX_EFFECTS {
             notes.truncate(MAX_EFFECTS - 1);
@@ -79,7 +78,7 @@ impl RenderedTrace {
             (Some(arrow), Some(from)) => {
                 let label = join_lines(wrap(&format!("{number}. {subject}"), MESSAGE_WIDTH));
                 signals.push(format!("n{from}{arrow}n{node}: {label}"));
-                notes.splice(..0, step.choices().map(|choices| format!("{CHOOSING} {choices}")));
+                notes.splice(..0, step.choices().map(|choices| format!("choosing {choices}")));
             }
             _ => notes.insert(0, format!("{number}. {}", folded(&self.label_of(step), MAX_CHARS))),
         }
@@ -104,6 +103,8 @@ fn escape(text: &str) -> String {
             '#' | ';' | '<' | '>' | '&' | '%' | '"' | '$' | '\\' => {
                 safe.push_str(&format!("#{};", u32::from(character)));
             }
+            // A browser would collapse it.
+            ' ' if safe.ends_with(' ') || safe.ends_with("#160;") => safe.push_str("#160;"),
             other if other.is_control() => safe.push(' '),
             other => safe.push(other),
         }
@@ -115,7 +116,7 @@ fn escape(text: &str) -> String {
 mod tests {
     use super::*;
     use crate::explain::render;
-    use crate::explain::toy::{golden, scenario, two_leaders};
+    use crate::explain::toy::{golden, rendered_step, scenario, two_leaders};
 
     #[test]
     fn sequence_diagram_matches_golden_file() {
@@ -125,7 +126,8 @@ mod tests {
     #[test]
     fn long_values_wrap_instead_of_being_cut_off() {
         let mut trace = render(&scenario(3), &two_leaders(), None);
-        trace.steps[0].changes = vec![format!("log: [] → [{}last]", "entry, ".repeat(12))];
+        let log = format!("[{}last]", "entry, ".repeat(12));
+        trace.steps[0].diffs = rendered_step("", "None", &log).diffs;
         assert!(trace.to_mermaid().contains("last]"));
     }
 
@@ -135,6 +137,7 @@ mod tests {
             ("a; b # c", "a#59; b #35; c"),
             ("<script>%%{x}", "#60;script#62;#37;#37;{x}"),
             ("two\nlines", "two lines"),
+            ("a   b", "a #160;#160;b"),
         ] {
             assert_eq!(escape(text), expected);
         }

@@ -17,6 +17,7 @@
 pub(crate) mod bug_step;
 mod canvas;
 mod captions;
+pub(crate) mod change;
 mod compact;
 mod connections;
 pub(crate) mod described;
@@ -24,8 +25,8 @@ mod ending;
 pub(crate) mod folds;
 mod highlights;
 mod itf;
+pub(crate) mod label;
 pub(crate) mod liveness;
-pub(crate) mod markers;
 mod mermaid;
 pub(crate) mod notation;
 pub(crate) mod rendered;
@@ -34,7 +35,8 @@ mod shiviz;
 mod stall;
 mod step_words;
 mod svg;
-pub(crate) mod text;
+mod text;
+mod text_row;
 mod timeline;
 #[cfg(test)]
 pub(crate) mod toy;
@@ -65,14 +67,14 @@ pub fn render<P: Protocol>(
     trace: &[Step<P>],
     invariant: Option<&str>,
 ) -> RenderedTrace {
-    renderer::render(&scenario.erased(), &untyped_steps(trace), invariant, Wording::Debug).trace
+    renderer::render(&scenario.erased(), &untyped_steps(trace), invariant, Wording::Debug)
 }
 
 /// Repeats a simulation run and renders its end: the point at which the progress goal `goal` timed
 /// out or was met. The result has the last steps and the final state of each node. If the run stalls,
 /// its remarks locate the last progress and the faults.
 pub fn render_run<P: Protocol>(scenario: &Scenario<P>, run: &Rerun, goal: &str) -> RenderedTrace {
-    stall::render_run(&scenario.erased(), run, goal, Wording::Debug).trace
+    stall::render_run(&scenario.erased(), run, goal, Wording::Debug)
 }
 
 /// Exports the states of a trace in the [Informal Trace

@@ -2,8 +2,9 @@
 //! `Vote(term 1, granted)`. It keeps every value, and drops only names that say nothing.
 
 use crate::explain::rendered::RenderedStep;
-use crate::util::changes::{ARROW, split_change};
-use crate::util::shape::{Shape, as_newtype, split_at_quotes};
+use crate::util::changes::Diff;
+use crate::util::scan::{group_len, head, tokens};
+use crate::util::shape::{Shape, as_newtype};
 
 /// Field names that add nothing to the name of the variant that they hold.
 const GENERIC_FIELDS: [&str; 8] =
@@ -28,9 +29,14 @@ impl Notation {
         // An outer name, the name inside it, and whether that has named fields.
         let mut nested: Vec<(String, String, bool)> = Vec::new();
         for step in steps {
-            for (path, diff) in step.changes.iter().filter_map(|line| split_change(line)) {
-                if diff.split(ARROW).all(|value| value.parse::<u64>().is_ok()) {
-                    push_unique(&mut notation.units, last_word(path));
+            for change in &step.diffs {
+                let has_numbers = match &change.diff {
+                    Diff::Replaced { old, new } => is_number(old) && is_number(new),
+                    Diff::Set(value) => is_number(value),
+                    Diff::Edited { .. } => false,
+                };
+                if has_numbers {
+                    push_unique(&mut notation.units, last_word(&change.path));
                 }
             }
             let sends = step.sends.iter().map(|sent| &sent.message);
@@ -89,8 +95,7 @@ impl Notation {
 
     /// Returns the name of a printed value inside its wrappers. It may be empty.
     pub(super) fn name(&self, value: &str) -> String {
-        let text = self.unwrap(&Shape::parse(value)).to_string();
-        text.split(['(', '{', '[', ' ', '"']).next().unwrap_or_default().to_string()
+        head(&self.unwrap(&Shape::parse(value)).to_string()).to_string()
     }
 
     /// Formats a value. Long contents that occur in the text `shown` become `…`.
@@ -183,49 +188,22 @@ impl Notation {
 /// name values as the diagram does.
 pub fn abbreviate(text: &str) -> String {
     let mut short = String::new();
-    let mut rest = text;
-    while let Some(start) = rest.find(char::is_uppercase) {
-        let value = &rest[start..];
+    let mut done = 0;
+    for (start, token) in tokens(text) {
+        if start < done || !token.starts_with(char::is_uppercase) {
+            continue;
+        }
+        let value = &text[start..];
         let mut end = value.find(|ch: char| !ch.is_alphanumeric()).unwrap_or(value.len());
         let open = end + usize::from(value[end..].starts_with(" {"));
         if value[open..].starts_with(['(', '{']) {
-            end = offsets_outside_brackets(&value[open..]).get(1).map_or(end, |after| open + after);
+            end = group_len(&value[open..]).map_or(end, |len| open + len);
         }
-        short += &rest[..start];
-        if split_at_quotes(&short).count().is_multiple_of(2) {
-            // This is within a string.
-            short += &value[..end];
-        } else {
-            short += &Notation::default().format(&Shape::parse_simplified(&value[..end]), "");
-        }
-        rest = &value[end..];
+        short += &text[done..start];
+        short += &Notation::default().format(&Shape::parse_simplified(&value[..end]), "");
+        done = start + end;
     }
-    short + rest
-}
-
-/// Splits `text` at the first `separator` that is outside brackets and strings.
-pub(super) fn split_outside<'t>(text: &'t str, separator: &str) -> Option<(&'t str, &'t str)> {
-    let mut offsets = offsets_outside_brackets(text).into_iter();
-    offsets.find_map(|at| Some((&text[..at], text[at..].strip_prefix(separator)?)))
-}
-
-/// Returns the offsets in `text`, including its end, before which all brackets and strings are closed.
-fn offsets_outside_brackets(text: &str) -> Vec<usize> {
-    let (mut depth, mut is_quoted, mut is_escaped) = (0_usize, false, false);
-    let mut offsets = vec![0];
-    for (at, ch) in text.char_indices() {
-        match ch {
-            '"' if !is_escaped => is_quoted = !is_quoted,
-            '(' | '[' | '{' if !is_quoted => depth += 1,
-            ')' | ']' | '}' if !is_quoted => depth = depth.saturating_sub(1),
-            _ => {}
-        }
-        is_escaped = ch == '\\' && !is_escaped;
-        if depth == 0 && !is_quoted {
-            offsets.push(at + ch.len_utf8());
-        }
-    }
-    offsets
+    short + &text[done..]
 }
 
 /// Returns the name of a value's type or variant, or an empty string.
@@ -284,7 +262,8 @@ mod tests {
             (&["Left(Ask { id: 1 })", "Left(Done)", "Right(Done)"], "Left"),
             (&["Err(Stale { term: 1 })", "Err(Busy)"], "Err"),
         ] {
-            let steps = Vec::from_iter(subjects.iter().map(|subject| rendered_step(subject, &[])));
+            let steps =
+                Vec::from_iter(subjects.iter().map(|subject| rendered_step(subject, "", "")));
             assert_eq!(Notation::of(&steps).name(subjects[0]), expected, "{subjects:?}");
         }
     }

@@ -1,14 +1,18 @@
 //! A rendered trace, as plain data. `step_words` and `ending` describe it in words.
-//!
-//! These types are released and exhaustive. `markers` converts the facts that have no field.
+
+use std::sync::Arc;
 
 use serde::Serialize;
 
-use crate::explain::markers::{self, NodeKind, Remarks, TIMERS, has_no_remarks, serialize_remarks};
+use crate::explain::change::{NodeChange, Part};
+use crate::explain::label::{Choices, StepLabel};
+use crate::protocol::StateView;
+use crate::protocol::asides::Aside;
 use crate::simulate::StallKind;
 use crate::system::causality::CausalStep;
 use crate::system::untyped::AnyScenario;
-use crate::util::changes::split_change;
+use crate::util::shape::Shape;
+use crate::util::words::to_strings;
 
 /// The most nodes that a diagram shows even if they are idle.
 const SMALL_CLUSTER: usize = 5;
@@ -39,18 +43,26 @@ pub struct RenderedTrace {
     /// Annotations on a run that does not recover: where faults stop, which steps repeat forever,
     /// and how it ends. Each follows the step with the given number; 0 means before the first step.
     /// Those of a stalled run mark its last progress and its faults.
-    /// A trace of real programs says so in a first one, which is neither drawn nor serialized.
-    #[serde(skip_serializing_if = "has_no_remarks", serialize_with = "serialize_remarks")]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub remarks: Vec<(usize, String)>,
     /// How the trace ended.
     pub ending: Ending,
+    /// Whether the values are the text of real programs, in which `n1` is not a node id.
+    #[serde(skip)]
+    pub(crate) runs_programs: bool,
+    /// The protocol's view of each node before the first step, if it is described.
+    #[serde(skip)]
+    pub(crate) initial_views: Vec<Option<Arc<StateView>>>,
 }
 
 /// One step of a [`RenderedTrace`].
 ///
 /// Values are their one-line `Debug` output, without newtype names that only repeat the field's
 /// name: `term: 2` for `term: Term(2)`. Nodes inside values appear by id (`n0`); the rendering
-/// methods of `RenderedTrace` replace ids with names.
+/// methods of `RenderedTrace` replace ids with names, except within strings.
+///
+/// `label` and `changes` are printed for readers. Diagrams do not read them, so editing them changes
+/// no diagram.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct RenderedStep {
     /// The step's position in [`RenderedTrace::steps`], counted from 1.
@@ -78,23 +90,96 @@ pub struct RenderedStep {
     pub changes: Vec<String>,
     /// Whether the node is up after the step.
     pub up: bool,
+    #[serde(skip)]
+    pub(crate) label_parts: StepLabel,
+    /// The changes to the node, which `changes` prints.
+    #[serde(skip)]
+    pub(crate) diffs: Vec<NodeChange>,
+    /// The protocol's view of the node after the step, if it is described.
+    #[serde(skip)]
+    pub(crate) view: Option<Arc<StateView>>,
+    #[serde(skip)]
+    pub(crate) asides: Vec<Aside>,
+    /// The running timers that the step has set again.
+    #[serde(skip)]
+    pub(crate) resets: Vec<Shape>,
+    /// Whether a timer has fired and is not set again.
+    #[serde(skip)]
+    pub(crate) expires: bool,
+    /// Whether the step's handler has panicked.
+    #[serde(skip)]
+    pub(crate) panics: bool,
 }
 
 impl RenderedStep {
+    /// Returns a step without effects, whose texts are not written yet.
+    pub(crate) fn new(
+        number: usize,
+        node: usize,
+        kind: StepKind,
+        subject: String,
+        label_parts: StepLabel,
+    ) -> RenderedStep {
+        RenderedStep {
+            number,
+            node,
+            kind,
+            label: String::new(),
+            subject,
+            client: None,
+            from: None,
+            sent_at: None,
+            sends: Vec::new(),
+            events: Vec::new(),
+            changes: Vec::new(),
+            up: true,
+            label_parts,
+            diffs: Vec::new(),
+            view: None,
+            asides: Vec::new(),
+            resets: Vec::new(),
+            expires: false,
+            panics: false,
+        }
+    }
+
+    /// Replaces the client ids with the names that the protocol has for them, and writes the texts.
+    pub(super) fn finish(&mut self, scenario: &AnyScenario) {
+        let named = |text: &str| scenario.with_client_names(text.to_string());
+        let mut texts = vec![&mut self.subject, &mut self.label_parts.party];
+        if let Choices::Described(choices) = &mut self.label_parts.choices {
+            texts.push(choices);
+        }
+        texts.extend(self.client.iter_mut().chain(&mut self.events));
+        texts.extend(self.sends.iter_mut().map(|sent| &mut sent.message));
+        texts.into_iter().for_each(|text| *text = named(text));
+        self.diffs.iter_mut().for_each(|change| *change = change.map_text(&named));
+        self.write_texts();
+    }
+
+    /// Prints `label` and `changes`.
+    pub(super) fn write_texts(&mut self) {
+        self.label = self.label_parts.around(&self.subject);
+        self.changes = to_strings(&self.diffs);
+    }
+
     /// Returns the protocol's description of the choices that the step made, if it gave one.
     pub fn choices(&self) -> Option<&str> {
-        markers::described_choices(&self.label, &self.subject)
+        match &self.label_parts.choices {
+            Choices::Described(text) => Some(text),
+            Choices::Hidden | Choices::Numbered(_) => None,
+        }
     }
 
     /// Returns whether the step set or cancelled a timer.
     pub fn changes_timers(&self) -> bool {
-        self.changes.iter().any(|line| matches!(split_change(line), Some((TIMERS, _))))
+        self.diffs.iter().any(|change| change.part == Part::Timers)
     }
 
     /// Returns the facts that determine the step's causes, as far as they are rendered.
     pub(crate) fn causality(&self) -> CausalStep {
         let emits = !self.events.is_empty();
-        let has_effect = emits || !self.changes.is_empty() || !self.sends.is_empty();
+        let has_effect = emits || !self.diffs.is_empty() || !self.sends.is_empty();
         let is_idle = self.kind == StepKind::Deliver && !has_effect;
         CausalStep { number: self.number, node: self.node, sent_at: self.sent_at, is_idle, emits }
     }
@@ -190,8 +275,6 @@ pub enum Ending {
 impl RenderedTrace {
     /// Returns a trace of `scenario` without steps.
     pub(crate) fn empty(scenario: &AnyScenario, ending: Ending) -> RenderedTrace {
-        let node_kind =
-            if scenario.profile().has_timeline() { NodeKind::Program } else { NodeKind::Model };
         RenderedTrace {
             model: scenario.model.clone(),
             scenario: scenario.name.clone(),
@@ -202,8 +285,10 @@ impl RenderedTrace {
             down: Vec::new(),
             greetings: vec![Vec::new(); scenario.nodes],
             steps: Vec::new(),
-            remarks: Remarks { node_kind, shown: &[] }.encode(),
+            remarks: Vec::new(),
             ending,
+            runs_programs: scenario.profile().has_timeline(),
+            initial_views: Vec::new(),
         }
     }
 
@@ -219,19 +304,9 @@ impl RenderedTrace {
         (self.left_out + number).saturating_sub(starts)
     }
 
-    /// Returns whether the values are the text of real programs, in which `n1` is not a node id.
-    pub(super) fn runs_programs(&self) -> bool {
-        Remarks::decode(&self.remarks).node_kind == NodeKind::Program
-    }
-
-    /// Returns the remarks without the mark of real programs.
-    pub(super) fn shown_remarks(&self) -> &[(usize, String)] {
-        Remarks::decode(&self.remarks).shown
-    }
-
     /// Returns the remarks that follow step `number`.
     pub(super) fn remarks_after(&self, number: usize) -> impl Iterator<Item = &str> {
-        let matching = self.shown_remarks().iter().filter(move |(after, _)| *after == number);
+        let matching = self.remarks.iter().filter(move |(after, _)| *after == number);
         matching.map(|(_, remark)| remark.as_str())
     }
 

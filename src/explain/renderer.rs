@@ -2,13 +2,16 @@
 
 use std::sync::Arc;
 
-use crate::explain::connections::{is_discarded, lost_connection, subject_on_connection};
+use crate::explain::change::{NodeChange, printout, state_changes, timer_changes, timers};
+use crate::explain::connections::{lost_connection, subject_on_connection};
 use crate::explain::described::{StepValues, Wording};
+use crate::explain::label::{
+    Choices, START, StepLabel, describe_refusal, describe_step, described_choices, displayed_act,
+    subject,
+};
 use crate::explain::liveness::Unrecovered;
-use crate::explain::markers::{CHOOSING, CLOCK, TIMERS, as_fields};
 use crate::explain::rendered::{Ending, RenderedStep, RenderedTrace, Sent, StepKind};
-use crate::explain::step_words::at_node;
-use crate::protocol::asides::{self, Aside};
+use crate::protocol::asides;
 use crate::protocol::{Links, NodeId, Protocol, StateView};
 use crate::recovery::FailingRun;
 use crate::system::replay::{replay, try_step};
@@ -16,28 +19,12 @@ use crate::system::sent_messages::SentMessages;
 use crate::system::starts::{initial_choices, initial_step_count};
 use crate::system::untyped::{AnyAct, AnyNode, AnyOutbox, AnyScenario, AnyStep, AnyWorld, Value};
 use crate::system::{Replay, SearchState, Start};
-use crate::util::changes::{ARROW, ParseCache, ParsedDebug, TRACE_WIDTH, WHOLE_STATE};
-use crate::util::shape::simplified_debug;
-use crate::util::words::{escape_controls, pluralize};
+use crate::util::changes::{ParseCache, ParsedDebug, TRACE_WIDTH};
+use crate::util::shape::{Shape, simplified_debug};
+use crate::util::words::to_strings;
 
-/// A rendered trace, with what its released type has no field for.
-pub(super) struct Rendering {
-    pub(super) trace: RenderedTrace,
-    /// The final state.
-    pub(super) world: AnyWorld,
-    pub(super) views: NodeViews,
-}
-
-/// What the protocol shows of the nodes during a trace.
-#[derive(Clone, Default)]
-pub(super) struct NodeViews {
-    /// Each node before the first step.
-    pub(super) initial: Vec<Option<Arc<StateView>>>,
-    /// The node of each step, after it.
-    pub(super) after: Vec<Option<Arc<StateView>>>,
-    /// The asides of the steps, each with the number of its step.
-    pub(super) asides: Vec<(usize, Aside)>,
-}
+/// A rendered trace and the state in which it ends.
+pub(super) type TraceAndState = (RenderedTrace, AnyWorld);
 
 /// See [`render`](super::render).
 pub(super) fn render(
@@ -45,8 +32,10 @@ pub(super) fn render(
     trace: &[AnyStep],
     invariant: Option<&str>,
     wording: Wording<'_>,
-) -> Rendering {
-    render_with(scenario, trace, invariant, wording, &mut |renderer, step| renderer.take(step)).0
+) -> RenderedTrace {
+    let take = &mut |renderer: &mut Renderer<'_>, step: &AnyStep| renderer.take(step);
+    let ((rendered, _), _) = render_with(scenario, trace, invariant, wording, take);
+    rendered
 }
 
 /// Like [`render`], but takes each step with `take`, and also returns the run after faults stop.
@@ -56,7 +45,7 @@ pub(super) fn render_with(
     invariant: Option<&str>,
     wording: Wording<'_>,
     take: &mut dyn FnMut(&mut Renderer<'_>, &AnyStep) -> Result<(), String>,
-) -> (Rendering, Option<FailingRun>) {
+) -> (TraceAndState, Option<FailingRun>) {
     let outcome = replay(scenario, trace, invariant);
     let taken = steps_taken(&outcome, trace);
     let mut renderer = Renderer::new(scenario, &trace[..taken], wording);
@@ -79,9 +68,8 @@ pub(super) fn render_with(
         *step = renderer.steps.len();
         renderer.remarks.clone_from(&run.remarks);
     }
-    let mut rendering = renderer.finish(ending);
-    rendering.trace.prefix = prefix;
-    (rendering, run.map(|it| it.run))
+    let (rendered, world) = renderer.finish(ending);
+    ((RenderedTrace { prefix, ..rendered }, world), run.map(|it| it.run))
 }
 
 /// Renders the steps `last`, which start in the state `before`, or else start the nodes.
@@ -90,7 +78,7 @@ pub(super) fn render_from(
     before: Option<SearchState>,
     last: &[AnyStep],
     wording: Wording<'_>,
-) -> Rendering {
+) -> TraceAndState {
     let (mut renderer, starts) = match before {
         None => (Renderer::new(scenario, last, wording), initial_step_count(last)),
         Some(state) => (Renderer::at(scenario, state, wording), 0),
@@ -111,7 +99,7 @@ pub(super) fn render_at(
     let mut renderer = Renderer::at(scenario, state, wording);
     // The run has taken these steps, so only a nondeterministic handler can fail here.
     let _ = steps.iter().try_for_each(|step| renderer.take(step));
-    renderer.finish(Ending::RanToEnd).trace
+    renderer.finish(Ending::RanToEnd).0
 }
 
 /// Returns the number of steps of `trace` that a replay has taken.
@@ -148,128 +136,21 @@ pub(super) fn ending(scenario: &AnyScenario, outcome: Replay, starts: usize) -> 
     }
 }
 
-/// Describes a step, or a node's start if `starts`, using the scenario's node names.
-pub(crate) fn describe_step(scenario: &AnyScenario, step: &AnyStep, starts: bool) -> String {
-    let what = if starts {
-        format!("{START}, {CHOOSING} {:?}", step.choices)
-    } else {
-        let (kind, subject) = subject(scenario, None, &step.act);
-        label(scenario, step, kind, &value_with_names(scenario, &subject), None)
-    };
-    at_node(&scenario.node_name(step.node), &what)
-}
-
-/// Returns `why`, the reason that `step` is not enabled, with values and nodes as in diagrams.
-#[inline]
-pub(crate) fn describe_refusal(scenario: &AnyScenario, step: &AnyStep, why: &str) -> String {
-    match &step.act {
-        AnyAct::Deliver { message: value, .. }
-        | AnyAct::Drop { message: value, .. }
-        | AnyAct::Duplicate { message: value, .. }
-        | AnyAct::Timeout(value)
-        | AnyAct::Input { input: value, .. } => {
-            let printed = format!("{value:?}");
-            let around = why.split(&printed).map(|part| scenario.with_node_names(part));
-            Vec::from_iter(around).join(&value_with_names(scenario, &simplified_debug(value)))
-        }
-        AnyAct::Tick | AnyAct::Crash | AnyAct::Restart | AnyAct::Wiped => {
-            scenario.with_node_names(why)
-        }
-    }
-}
-
-/// Replaces the node ids in a printed value, unless it is the text of a real program.
-pub(super) fn value_with_names(scenario: &AnyScenario, value: &str) -> String {
-    match scenario.profile().rows {
-        Some(_) => escape_controls(value),
-        None => scenario.with_node_names(value),
-    }
-}
-
-/// The label of a start step.
-pub(super) const START: &str = "start";
 /// The maximum length of a node's printed initial state.
 const MAX_STATE_LEN: usize = 120;
-
-/// Shows a forged Byzantine message, which the engines model as a timer, as a delivery.
-fn displayed_act(scenario: &AnyScenario, act: &AnyAct) -> AnyAct {
-    if let AnyAct::Timeout(timer) = act
-        && let Some((from, message)) = scenario.forgery_in(timer)
-    {
-        return AnyAct::Deliver { from, message };
-    }
-    act.clone()
-}
-
-/// Returns the label of a step. `choices` describes its choices, if the protocol can.
-pub(super) fn label(
-    scenario: &AnyScenario,
-    step: &AnyStep,
-    kind: StepKind,
-    subject: &str,
-    choices: Option<String>,
-) -> String {
-    let name = |node: &NodeId| scenario.node_name(*node);
-    let act = match &displayed_act(scenario, &step.act) {
-        AnyAct::Deliver { from, .. } if kind == StepKind::Drop => {
-            format!("drop {subject} from {}", name(from))
-        }
-        AnyAct::Deliver { from, .. } => format!("deliver {subject} from {}", name(from)),
-        AnyAct::Drop { from, .. } => format!("drop {subject} from {}", name(from)),
-        AnyAct::Duplicate { from, .. } => format!("duplicate {subject} from {}", name(from)),
-        AnyAct::Timeout(_) if kind == StepKind::Action => subject.to_string(),
-        AnyAct::Timeout(timer) => match lost_connection(scenario, timer) {
-            Some((peer, _)) => format!("lose {subject} to {}", name(&peer)),
-            None => format!("timeout {subject}"),
-        },
-        AnyAct::Input { client, .. } => format!("input {subject} of {client}"),
-        act @ (AnyAct::Tick | AnyAct::Crash | AnyAct::Restart | AnyAct::Wiped) => act.to_string(),
-    };
-    match choices {
-        _ if step.choices.is_empty() => act,
-        Some(text) if text.is_empty() => act,
-        Some(text) => format!("{act} ({CHOOSING} {text})"),
-        None => format!("{act} ({CHOOSING} {:?})", step.choices),
-    }
-}
-
-/// Returns the protocol's description of the choices of the step that filled `out`. `after` is its
-/// node after the step, if the handler returned.
-fn described_choices(
-    scenario: &AnyScenario,
-    out: &mut AnyOutbox,
-    after: Option<&AnyNode>,
-) -> Option<String> {
-    let mut parts = out.choices.descriptions.take().unwrap_or_default();
-    if parts.is_empty() {
-        let own = after.and_then(|node| scenario.protocol.runtime().describe_choices(&node.state));
-        return own.or_else(|| describe_disk_loss(out));
-    }
-    parts.retain(|part| !part.is_empty());
-    Some(parts.join(", and "))
-}
-
-/// Describes what a restart loses of a `Disk`, if that is the step's only choice.
-fn describe_disk_loss(out: &AnyOutbox) -> Option<String> {
-    let lost = pluralize(out.lost.records, "unsynced record");
-    let torn = if out.lost.torn > 0 { ", leaving a torn one" } else { "" };
-    (out.choices.recorded.len() == 1 && out.lost.records > 0)
-        .then(|| format!("to lose {lost}{torn}"))
-}
 
 /// Takes steps and records their effects.
 #[derive(Clone)]
 pub(crate) struct Renderer<'a> {
     scenario: &'a AnyScenario,
     wording: Wording<'a>,
-    views: NodeViews,
+    /// The view of each node before the first step.
+    initial_views: Vec<Option<Arc<StateView>>>,
     /// The last step as `Debug` output, if the protocol describes it differently.
     pub(crate) last_in_full: Option<RenderedStep>,
     pub(super) state: SearchState,
     /// The width to which the values in changes are shortened.
     pub(super) value_width: usize,
-    /// The running timers that the last step has set again.
-    pub(super) resets: Vec<String>,
     messages: SentMessages,
     down: Vec<usize>,
     /// The messages that each node sent when it started.
@@ -294,7 +175,7 @@ impl<'a> Renderer<'a> {
         let mut renderer = Renderer {
             scenario,
             wording,
-            views: NodeViews::default(),
+            initial_views: Vec::new(),
             last_in_full: None,
             state: Start::of_trace(scenario, trace).state,
             messages: SentMessages::default(),
@@ -307,9 +188,8 @@ impl<'a> Renderer<'a> {
             latest_views: vec![None; scenario.nodes],
             first_entries: Vec::new(),
             value_width: TRACE_WIDTH,
-            resets: Vec::new(),
         };
-        let mut labels = vec![START.to_string(); scenario.nodes];
+        let mut choices = vec![Choices::Hidden; scenario.nodes];
         out.choices.descriptions = Some(Vec::new());
         // If a node panics at its start there is no state to show. The ending reports the panic.
         let _ = AnyWorld::initial(scenario, initial_choices(trace), &mut out, |me, _, out| {
@@ -318,11 +198,8 @@ impl<'a> Renderer<'a> {
                 sent.message = wording.message(scenario, message);
             }
             renderer.initial_sends[me.index()] = sends;
-            if let Some(text) =
-                described_choices(scenario, out, None).filter(|text| !text.is_empty())
-            {
-                labels[me.index()] = format!("{START} ({CHOOSING} {text})");
-            }
+            choices[me.index()] =
+                Choices::described(described_choices(scenario, out, None).unwrap_or_default());
             out.choices.descriptions = Some(Vec::new());
         });
         renderer.record_initial_views();
@@ -333,22 +210,16 @@ impl<'a> Renderer<'a> {
             let node = renderer.state.world.nodes.get(step.node.index());
             let state =
                 node.map(|node| wording.state(scenario, step.node.index(), node).folded(width));
-            let view = renderer.views.initial.get(step.node.index());
-            renderer.views.after.push(view.cloned().flatten());
-            renderer.steps.push(RenderedStep {
-                number,
-                node: step.node.index(),
-                kind: StepKind::Start,
-                label: labels.get(step.node.index()).map_or(START, String::as_str).to_string(),
-                subject: START.to_string(),
-                client: None,
-                from: None,
-                sent_at: None,
-                sends: Vec::new(),
-                events: Vec::new(),
-                changes: state.map(|state| format!("{WHOLE_STATE}: {state}")).into_iter().collect(),
-                up: true,
-            });
+            let view = renderer.initial_views.get(step.node.index());
+            let choices = choices.get(step.node.index()).cloned().unwrap_or_default();
+            let label = StepLabel { choices, ..StepLabel::default() };
+            let mut rendered = RenderedStep {
+                diffs: Vec::from_iter(state.map(NodeChange::whole_state)),
+                view: view.cloned().flatten(),
+                ..RenderedStep::new(number, step.node.index(), StepKind::Start, START.into(), label)
+            };
+            rendered.write_texts();
+            renderer.steps.push(rendered);
         }
         renderer
     }
@@ -360,7 +231,7 @@ impl<'a> Renderer<'a> {
             .map(|(at, node)| self.wording.first_entry(self.scenario, at, node))
             .collect();
         let views = nodes.map(|(at, node)| self.wording.view(self.scenario, at, node));
-        self.views.initial = views.map(|view| view.map(Arc::new)).collect();
+        self.initial_views = views.map(|view| view.map(Arc::new)).collect();
     }
 
     /// Starts in the state `state`, with the messages that are in flight there.
@@ -396,15 +267,16 @@ impl<'a> Renderer<'a> {
 
     /// Returns the printed timers of a node.
     pub(crate) fn timers(&self, node: usize) -> Vec<String> {
-        names(self.scenario, &self.state.world.nodes[node], |_| true)
+        to_strings(&timers(self.scenario, &self.state.world.nodes[node], &|_| true))
     }
 
-    fn finish(self, ending: Ending) -> Rendering {
-        let Renderer { scenario, down, initial_sends: greetings, steps, remarks, .. } = self;
-        let mut trace = RenderedTrace::empty(scenario, ending);
-        trace.remarks.extend(remarks);
-        let trace = RenderedTrace { down, greetings, steps, ..trace };
-        Rendering { trace, world: self.state.world, views: self.views }
+    fn finish(self, ending: Ending) -> TraceAndState {
+        let Renderer { down, initial_sends: greetings, steps, remarks, initial_views, .. } = self;
+        let empty = RenderedTrace::empty(self.scenario, ending);
+        (
+            RenderedTrace { down, greetings, steps, remarks, initial_views, ..empty },
+            self.state.world,
+        )
     }
 
     /// Returns the sender, receiver and content of each message in flight.
@@ -433,48 +305,38 @@ impl<'a> Renderer<'a> {
             AnyAct::Timeout(timer) => Some(timer),
             _ => None,
         };
-        self.resets = names(self.scenario, after, |timer| {
+        let resets = timers(self.scenario, after, &|timer| {
             before.has_set(timer)
                 && fired != Some(timer)
                 && out.timers.iter().any(|(set, _)| set == timer)
         });
-        let returned = self.state.panicked.is_none().then_some(&**after);
+        let panics = self.state.panicked.is_some();
         let choices = if step.choices.is_empty() {
             None
         } else {
-            described_choices(self.scenario, &mut out, returned)
+            described_choices(self.scenario, &mut out, (!panics).then_some(&**after))
         };
+
         let first_entry = self.wording.first_entry(self.scenario, at, after);
         let first_entry =
             std::mem::replace(&mut self.first_entries[at], first_entry).min(first_entry);
-        let changes = if first_entry == 0 {
-            node_changes(
-                self.scenario,
-                &mut self.states[at],
-                self.cache,
-                &before,
-                after,
-                fired,
-                self.value_width,
-            )
+        let mut diffs = if first_entry == 0 {
+            state_changes(&mut self.states[at], self.cache, (&before, after), self.value_width)
         } else {
             self.states[at] = None;
-            let state = (before.state != after.state).then(|| format!("{WHOLE_STATE}: changes"));
-            state.into_iter().chain(timer_changes(self.scenario, &before, after, fired)).collect()
+            let unknown = || NodeChange::whole_state(Shape::Atom("changes".to_string()));
+            Vec::from_iter((before.state != after.state).then(unknown))
         };
+        diffs.extend(timer_changes(self.scenario, (&before, after), fired));
+
+        let label = StepLabel::new(self.scenario, step, kind, choices);
         let mut rendered = RenderedStep {
-            number,
-            node: at,
-            kind,
-            label: label(self.scenario, step, kind, &subject, choices),
-            subject,
-            client: None,
-            from: None,
-            sent_at: None,
-            sends: Vec::new(),
-            events: Vec::new(),
-            changes,
+            diffs,
+            resets,
+            expires: fired.is_some_and(|timer| !after.has_set(timer)),
+            panics,
             up: after.up,
+            ..RenderedStep::new(number, at, kind, subject, label)
         };
         match &step.act {
             AnyAct::Deliver { from, .. }
@@ -491,15 +353,15 @@ impl<'a> Renderer<'a> {
             }
             AnyAct::Tick | AnyAct::Crash | AnyAct::Restart | AnyAct::Wiped => {}
         }
-        if self.state.panicked.is_none() {
+        if !panics {
             rendered.sends = record_sends(&mut self.messages, step.node, number, &out);
             rendered.events = out.events.iter().map(simplified_debug).collect();
         }
         if self.wording != Wording::Debug {
             self.describe(&mut rendered, step, &before, &out, first_entry);
-            self.views.asides.extend(asides.into_iter().map(|aside| (number, aside)));
+            rendered.asides = asides;
         }
-        name_clients(self.scenario, &mut rendered);
+        rendered.finish(self.scenario);
         self.steps.push(rendered);
         Ok(())
     }
@@ -524,7 +386,7 @@ impl<'a> Renderer<'a> {
         let values = StepValues {
             act: &displayed_act(scenario, &step.act),
             views: old.as_ref().zip(new.as_ref()),
-            nodes: (before, after),
+            has_clock: after.clock.is_some(),
             sends: &out.sends,
             // A handler that panics emits nothing.
             events: &out.events[..rendered.events.len()],
@@ -532,14 +394,14 @@ impl<'a> Renderer<'a> {
         let mut in_full = rendered.clone();
         wording.rewrite(scenario, rendered, &values, self.value_width);
         if first_entry > 0 {
-            in_full.changes.clone_from(&rendered.changes);
+            in_full.diffs.clone_from(&rendered.diffs);
         }
 
         self.last_in_full = (in_full != *rendered).then(|| {
-            name_clients(scenario, &mut in_full);
+            in_full.finish(scenario);
             in_full
         });
-        self.views.after.push(new.clone().map(|view| Arc::new(view.into_card(&|value| value))));
+        rendered.view = new.clone().map(|view| Arc::new(view.into_card(&|value| value)));
         self.latest_views[at] = new.map(|view| (first_entry, view));
     }
 
@@ -560,16 +422,6 @@ impl<'a> Renderer<'a> {
     }
 }
 
-/// Replaces the client ids in a step with the names that the protocol has for them.
-pub(super) fn name_clients(scenario: &AnyScenario, step: &mut RenderedStep) {
-    let mut texts = vec![&mut step.label, &mut step.subject];
-    texts.extend(step.client.iter_mut().chain(&mut step.changes).chain(&mut step.events));
-    texts.extend(step.sends.iter_mut().map(|sent| &mut sent.message));
-    for text in texts {
-        *text = scenario.with_client_names(std::mem::take(text));
-    }
-}
-
 /// Records a handler's sends as messages in flight.
 fn record_sends(
     messages: &mut SentMessages,
@@ -580,109 +432,6 @@ fn record_sends(
     messages.add_sends(from, sent_at, out);
     let sends = out.sends.iter().map(|(to, message)| (to.index(), simplified_debug(message)));
     sends.map(|(to, message)| Sent { to, message, ends: Vec::new() }).collect()
-}
-
-/// Returns the transition-system action that a timer stands for, using the node's state if given.
-fn action(scenario: &AnyScenario, node: Option<&AnyNode>, timer: &Value) -> Option<String> {
-    match node {
-        Some(node) => scenario.protocol.action_at(&node.state, timer),
-        None => scenario.protocol.action(timer),
-    }
-}
-
-/// Returns a step's kind and subject. `before` is its node before the step, if known.
-pub(super) fn subject(
-    scenario: &AnyScenario,
-    before: Option<&AnyNode>,
-    act: &AnyAct,
-) -> (StepKind, String) {
-    match &displayed_act(scenario, act) {
-        AnyAct::Deliver { from, message } => {
-            let is_lost = before.is_some_and(|node| is_discarded(scenario, node, *from, message));
-            (if is_lost { StepKind::Drop } else { StepKind::Deliver }, simplified_debug(message))
-        }
-        AnyAct::Drop { message, .. } => (StepKind::Drop, simplified_debug(message)),
-        AnyAct::Duplicate { message, .. } => (StepKind::Duplicate, simplified_debug(message)),
-        AnyAct::Timeout(timer) => {
-            match (lost_connection(scenario, timer), action(scenario, before, timer)) {
-                (Some((_, lost)), _) => (StepKind::Drop, lost.to_string()),
-                (None, Some(action)) => (StepKind::Action, action),
-                (None, None) => (StepKind::Timeout, simplified_debug(timer)),
-            }
-        }
-        AnyAct::Input { input, .. } => (StepKind::Input, simplified_debug(input)),
-        AnyAct::Tick => (StepKind::Tick, String::new()),
-        AnyAct::Crash => (StepKind::Crash, String::new()),
-        AnyAct::Restart => (StepKind::Restart, String::new()),
-        AnyAct::Wiped => (StepKind::Wiped, String::new()),
-    }
-}
-
-/// Describes the changes to a node's state, clock and timers. It omits the timer that just fired,
-/// the wake-ups of a program that crashes, and changes in which actions are enabled.
-///
-/// `state` caches the node's printed state after its last change. Only the node's own steps change
-/// it.
-pub(super) fn node_changes(
-    scenario: &AnyScenario,
-    state: &mut Option<Arc<ParsedDebug>>,
-    cache: Option<&ParseCache>,
-    before: &AnyNode,
-    after: &AnyNode,
-    fired: Option<&Value>,
-    width: usize,
-) -> Vec<String> {
-    let mut found = if before.state == after.state {
-        Vec::new()
-    } else {
-        let old = state.take().unwrap_or_else(|| printout(cache, &before.state));
-        as_fields(old.changes_within(state.insert(printout(cache, &after.state)), width), after)
-    };
-    found.extend(timer_changes(scenario, before, after, fired));
-    found
-}
-
-/// Describes the changes to a node's clock and timers.
-fn timer_changes(
-    scenario: &AnyScenario,
-    before: &AnyNode,
-    after: &AnyNode,
-    fired: Option<&Value>,
-) -> Vec<String> {
-    let mut found = Vec::new();
-    if let (Some(old), Some(new)) = (before.clock, after.clock)
-        && old != new
-    {
-        found.push(format!("{CLOCK}: {old}{ARROW}{new}"));
-    }
-    let set: Vec<String> = names(scenario, after, |timer| {
-        !before.has_set(timer) && action(scenario, Some(after), timer).is_none()
-    });
-    let is_killed = !after.up && scenario.profile().has_timeline();
-    let cancelled = names(scenario, before, |timer| {
-        let unset = !is_killed && !after.has_set(timer) && fired != Some(timer);
-        unset && action(scenario, Some(before), timer).is_none()
-    });
-    let parts = [("−", cancelled), ("+", set)].into_iter().filter(|(_, names)| !names.is_empty());
-    let parts: Vec<String> =
-        parts.map(|(sign, names)| format!("{sign} [{}]", names.join(", "))).collect();
-    if !parts.is_empty() {
-        found.push(format!("{TIMERS}: {}", parts.join(" ")));
-    }
-    found
-}
-
-fn printout(cache: Option<&ParseCache>, state: &impl std::fmt::Debug) -> Arc<ParsedDebug> {
-    cache.map_or_else(|| Arc::new(ParsedDebug::new(state)), |cache| cache.parse(state))
-}
-
-/// Returns the printed names of the node's timers that satisfy `predicate`, in order.
-fn names(
-    scenario: &AnyScenario,
-    node: &AnyNode,
-    predicate: impl Fn(&Value) -> bool,
-) -> Vec<String> {
-    scenario.own_timers(node).filter(|timer| predicate(timer)).map(simplified_debug).collect()
 }
 
 #[cfg(test)]

@@ -1,10 +1,11 @@
 //! Describes the steps of a rendered trace, with the names of its nodes.
 
+use crate::explain::change::NodeChange;
 use crate::explain::notation::push_unique;
 use crate::explain::rendered::{RenderedStep, RenderedTrace, Sent};
-use crate::protocol::NodeId;
-use crate::util::shape::split_at_quotes;
-use crate::util::words::escape_controls;
+use crate::util::scan::{self, Id};
+use crate::util::shape::Shape;
+use crate::util::words::{escape_controls, to_strings};
 
 impl RenderedTrace {
     /// Returns one line per step, with what it changed, sent and emitted: `  3  n1: deliver
@@ -13,30 +14,24 @@ impl RenderedTrace {
         self.steps.iter().map(|step| self.step_line(step)).collect()
     }
 
-    /// Replaces the node ids in a printed value with the nodes' names. Inside a string, `n1` is kept
-    /// if a node has that name.
+    /// Replaces the node ids in a printed value with the nodes' names.
     pub(super) fn with_names(&self, value: &str) -> String {
-        if self.runs_programs() {
-            return escape_controls(value);
-        }
-        let parts = split_at_quotes(value).enumerate().map(|(index, part)| {
-            let is_quoted = index % 2 == 1;
-            NodeId::replace_ids(part, &|node| match node.to_string() {
-                name if is_quoted && self.nodes.contains(&name) => name,
-                _ => self.nodes.get(node.index()).cloned().unwrap_or_default(),
-            })
-        });
-        Vec::from_iter(parts).join("\"")
+        if self.runs_programs { escape_controls(value) } else { named(value, &self.nodes) }
+    }
+
+    /// The same for a parsed value.
+    pub(super) fn shape_with_names(&self, value: &Shape) -> Shape {
+        value.map_text(&|text| self.with_names(text))
     }
 
     /// Returns a step's label with names in its subject. The rest of the label has names already.
     pub(super) fn label_of(&self, step: &RenderedStep) -> String {
-        step.label.replacen(&step.subject, &self.with_names(&step.subject), 1)
+        step.label_parts.around(&self.with_names(&step.subject))
     }
 
-    /// Returns one line for each change that a step made to its node.
-    pub(super) fn changes_of(&self, step: &RenderedStep) -> Vec<String> {
-        step.changes.iter().map(|change| self.with_names(change)).collect()
+    /// Returns the changes that a step made to its node, with names.
+    pub(super) fn changes_of(&self, step: &RenderedStep) -> Vec<NodeChange> {
+        step.diffs.iter().map(|change| change.map_text(&|text| self.with_names(text))).collect()
     }
 
     /// Returns one line for each event that a step emitted.
@@ -55,7 +50,7 @@ impl RenderedTrace {
         // Remarks on the initial state are attached to the first step.
         let first = self.remarks_after(0).filter(|_| step.number == 1);
         let mut effects: Vec<String> = first.map(str::to_string).collect();
-        effects.extend(self.changes_of(step));
+        effects.extend(to_strings(&self.changes_of(step)));
         effects.extend(self.describe_sends(&step.sends));
         effects.extend(self.events_of(step));
         effects.extend(self.remarks_after(step.number).map(str::to_string));
@@ -83,6 +78,14 @@ impl RenderedTrace {
             })
             .collect()
     }
+}
+
+/// Replaces the node ids in `text` with the names in `nodes`.
+pub(super) fn named(text: &str, nodes: &[String]) -> String {
+    scan::with_names(text, &|id| match id {
+        Id::Node(node) => nodes.get(node).cloned(),
+        Id::Client(_) => None,
+    })
 }
 
 /// Prefixes `text` with the node's name, if it has one.

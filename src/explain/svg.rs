@@ -11,14 +11,13 @@ use crate::explain::folds::Fold;
 use crate::explain::highlights::Highlights;
 use crate::explain::notation::abbreviate;
 use crate::explain::rendered::{Ending, RenderedStep, RenderedTrace, StepKind};
-use crate::explain::renderer::{NodeViews, Rendering, render};
+use crate::explain::renderer::render;
 use crate::explain::stall::render_run;
-use crate::explain::text::wrap;
 use crate::protocol::asides::Aside;
 use crate::simulate::Rerun;
 use crate::system::causality::conflicting_steps;
 use crate::system::untyped::{AnyScenario, AnyStep};
-use crate::util::shape::folded;
+use crate::util::columns::{folded, wrap};
 
 /// The height of a step.
 const ROW: f64 = 34.0;
@@ -49,7 +48,7 @@ impl RenderedTrace {
 
     /// Like [`to_svg`](RenderedTrace::to_svg), but takes badges and roles from the given fields.
     pub fn to_svg_highlighting(&self, highlights: &Highlights) -> String {
-        draw(self, &NodeViews::default(), highlights)
+        draw(self, highlights)
     }
 }
 
@@ -60,18 +59,19 @@ pub(crate) fn trace_to_svg(
     invariant: Option<&str>,
     highlights: &Highlights,
 ) -> String {
-    let Rendering { mut trace, views, .. } =
-        render(scenario, steps, invariant, Wording::Described { violated: invariant });
-    for (number, aside) in &views.asides {
-        let text = match aside {
-            Aside::Remark(text) => scenario.with_node_names(text),
+    let mut trace = render(scenario, steps, invariant, Wording::Described { violated: invariant });
+    let mut remarks = Vec::new();
+    for step in &trace.steps {
+        remarks.extend(step.asides.iter().map(|aside| match aside {
+            Aside::Remark(text) => (step.number, scenario.with_node_names(text)),
             Aside::Lost { to, message } => {
-                format!("lost: {} to {}", abbreviate(&trace.with_names(message)), trace.nodes[*to])
+                let message = trace.with_names(&abbreviate(message));
+                (step.number, format!("lost: {message} to {}", trace.nodes[*to]))
             }
-        };
-        trace.remarks.push((*number, text));
+        }));
     }
-    draw(&trace, &views, highlights)
+    trace.remarks.extend(remarks);
+    draw(&trace, highlights)
 }
 
 /// The same for the end of a run that misses its progress `goal`.
@@ -81,12 +81,11 @@ pub(crate) fn run_to_svg(
     goal: &str,
     highlights: &Highlights,
 ) -> String {
-    let rendering = render_run(scenario, run, goal, Wording::Described { violated: Some(goal) });
-    draw(&rendering.trace, &rendering.views, highlights)
+    draw(&render_run(scenario, run, goal, Wording::Described { violated: Some(goal) }), highlights)
 }
 
-fn draw(trace: &RenderedTrace, views: &NodeViews, highlights: &Highlights) -> String {
-    let layout = Layout::new(&Captioner { trace, highlights, views });
+fn draw(trace: &RenderedTrace, highlights: &Highlights) -> String {
+    let layout = Layout::new(&Captioner { trace, highlights });
     let mut canvas = Canvas::default();
     layout.lifelines(&mut canvas);
     layout.shown_steps().for_each(|step| layout.arrow(&mut canvas, step));
@@ -236,7 +235,7 @@ impl<'a> Layout<'a> {
 
     /// Returns the position of a step on its node's line. Step 0 is the start.
     fn position(&self, node: usize, step: usize) -> Option<Point> {
-        let remarks = self.trace.shown_remarks().iter().filter(|(after, _)| *after < step).count();
+        let remarks = self.trace.remarks.iter().filter(|(after, _)| *after < step).count();
         let below = match step {
             0 => 4.0,
             _ => ROW * (self.row(step) - 0.2) + REMARK * remarks as f64,
@@ -246,7 +245,7 @@ impl<'a> Layout<'a> {
 
     /// Returns the y coordinate at which the lines end.
     fn bottom(&self) -> f64 {
-        let remarks = self.trace.shown_remarks().len() as f64;
+        let remarks = self.trace.remarks.len() as f64;
         CARD_TOP + CARD_HEIGHT + ROW * (self.row(self.trace.steps.len()) + 0.5) + REMARK * remarks
     }
 
@@ -327,7 +326,7 @@ impl<'a> Layout<'a> {
             Point { y: middle.y + self.bend(from, to), ..middle }
         };
         let number = self.trace.number_of(step.number);
-        canvas.with_tooltip(&format!("step {number}: {}", step.label), |canvas| {
+        canvas.with_tooltip(&format!("step {number}: {}", self.trace.label_of(step)), |canvas| {
             if control == middle {
                 canvas.line(from, to, &class);
             } else {
@@ -389,7 +388,7 @@ impl<'a> Layout<'a> {
 
     /// Draws the remarks between steps, across all lines.
     fn remarks(&self, canvas: &mut Canvas) {
-        for (index, (after, remark)) in self.trace.shown_remarks().iter().enumerate() {
+        for (index, (after, remark)) in self.trace.remarks.iter().enumerate() {
             let y = CARD_TOP + CARD_HEIGHT + ROW * (self.row(*after) + 0.3) + REMARK * index as f64;
             let at = Point { x: 9.0, y: y + 2.0 };
             canvas.rectangle(at, (self.width - 18.0, REMARK - 4.0), "card");

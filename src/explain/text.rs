@@ -1,12 +1,14 @@
 //! The space-time diagram as text: one column per node, time downward, and notes on the right.
 
+use crate::explain::change::Part;
 use crate::explain::ending::Footer;
-use crate::explain::markers::{CHOOSING, TIMERS};
 use crate::explain::notation::Notation;
 use crate::explain::rendered::{Ending, RenderedStep, RenderedTrace, StepKind};
-use crate::util::changes::split_change;
-use crate::util::shape::{Shape, folded};
-use crate::util::words::escape_controls;
+use crate::explain::text_row::{Style, TextRow};
+use crate::util::changes::Diff;
+use crate::util::columns::{self, folded, wrap};
+use crate::util::scan::head;
+use crate::util::shape::Shape;
 
 /// The page width. Only large clusters exceed it.
 const PAGE_WIDTH: usize = 100;
@@ -24,65 +26,6 @@ const NOTE_LINES: usize = 12;
 const ARROW_ENDS: usize = 4;
 /// The minimum and maximum distance between two nodes' lines.
 const PITCH: (usize, usize) = (8, 24);
-
-/// The style of a character in coloured output.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Style {
-    Plain,
-    Faint,
-    Bold,
-    Message,
-    Timer,
-    Input,
-    Fault,
-}
-
-impl Style {
-    /// Returns the parameters of its ANSI escape sequence (ECMA-48, "SGR").
-    fn code(self) -> &'static str {
-        match self {
-            Style::Plain => "0",
-            Style::Faint => "0;2",
-            Style::Bold => "0;1",
-            Style::Message => "0;36",
-            Style::Timer => "0;33",
-            Style::Input => "0;32",
-            Style::Fault => "0;1;31",
-        }
-    }
-}
-
-/// One line of output, which can be written at any column.
-#[derive(Clone, Default)]
-pub(super) struct TextRow(Vec<(char, Style)>);
-
-impl TextRow {
-    pub(super) fn put(&mut self, column: usize, text: &str, style: Style) {
-        for (at, character) in (column..).zip(escape_controls(text).chars()) {
-            if at >= self.0.len() {
-                self.0.resize(at + 1, (' ', Style::Plain));
-            }
-            self.0[at] = (character, style);
-        }
-    }
-
-    pub(super) fn write(&self, colour: bool, page: &mut String) {
-        let blank = |(character, _): &&(char, Style)| *character == ' ';
-        let length = self.0.len() - self.0.iter().rev().take_while(blank).count();
-        let mut current = Style::Plain;
-        for &(character, style) in &self.0[..length] {
-            if colour && style != current && character != ' ' {
-                page.push_str(&format!("\u{1b}[{}m", style.code()));
-                current = style;
-            }
-            page.push(character);
-        }
-        if current != Style::Plain {
-            page.push_str("\u{1b}[0m");
-        }
-        page.push('\n');
-    }
-}
 
 impl RenderedTrace {
     /// Returns the space-time diagram as plain text, at most 100 columns wide for up to seven
@@ -173,7 +116,7 @@ impl<'a> Page<'a> {
         let names = names.filter_map(|(column, name)| Some(((*column)?, name.as_str())));
         let names: Vec<(usize, &str)> = names.collect();
         // A box takes five columns more than its name.
-        let fits = |(_, name): &(usize, &str)| name.chars().count() + 5 <= self.pitch;
+        let fits = |(_, name): &(usize, &str)| columns::width(&name) + 5 <= self.pitch;
         let rows = if names.iter().all(fits) { self.boxes(&names) } else { self.staggered(&names) };
         self.rows.extend(rows);
     }
@@ -183,7 +126,7 @@ impl<'a> Page<'a> {
         let mut rows = vec![TextRow::default(); 3];
         for (column, name) in names {
             let name = folded(name, 2 * LEFT_MARGIN - 3);
-            let width = name.chars().count() + 2;
+            let width = columns::width(&name) + 2;
             let left = column - width.div_ceil(2);
             let bar = |width: usize| "─".repeat(width);
             rows[0].put(left, &format!("┌{}┐", bar(width)), Style::Plain);
@@ -205,7 +148,7 @@ impl<'a> Page<'a> {
             if index % 2 == 0 {
                 rows[1].put(*column, "│", Style::Faint);
             }
-            let left = column - name.chars().count() / 2;
+            let left = column - columns::width(&name) / 2;
             rows[index % 2].put(left, &name, Style::Bold);
         }
         rows
@@ -301,18 +244,17 @@ impl<'a> Page<'a> {
         }
         match (rendered.kind, rendered.choices()) {
             (StepKind::Crash, Some(kind)) => add(kind, Style::Fault),
-            (_, Some(choices)) => add(&format!("{CHOOSING} {choices}"), Style::Plain),
+            (_, Some(choices)) => add(&format!("choosing {choices}"), Style::Plain),
             (_, None) => {}
         }
         for change in self.trace.changes_of(rendered) {
             // Cancelled and set timers get a line each, so that no line ends in a lone sign.
-            let timers = split_change(&change).filter(|(path, _)| *path == TIMERS);
-            match timers.and_then(|(_, diff)| diff.split_once("] + [")) {
-                Some((cancelled, set)) => {
-                    add(&format!("{TIMERS}: {cancelled}]"), Style::Plain);
-                    add(&format!("{TIMERS}: + [{set}"), Style::Plain);
+            match (change.part, &change.diff) {
+                (Part::Timers, Diff::Edited { removed: Some(cancelled), added: Some(set) }) => {
+                    add(&format!("timers: − {cancelled}"), Style::Plain);
+                    add(&format!("timers: + {set}"), Style::Plain);
                 }
-                None => add(&change, Style::Plain),
+                _ => add(&change.to_string(), Style::Plain),
             }
         }
         self.trace.events_of(rendered).iter().for_each(|event| add(event, Style::Bold));
@@ -349,7 +291,7 @@ impl<'a> Page<'a> {
         let name = &self.notation.name(subject);
         let text = if self.whole_messages || name.is_empty() { subject } else { name };
         let text = folded(text, high - low - ARROW_ENDS);
-        let fits = text.chars().count() + ARROW_ENDS <= self.pitch;
+        let fits = columns::width(&text) + ARROW_ENDS <= self.pitch;
         let (left, right) = if fits { (near, far) } else { (low, high) };
         label(row, left, right, &text, style);
         text == subject
@@ -401,10 +343,10 @@ impl<'a> Page<'a> {
             return;
         };
         let lines: Vec<String> = lines.iter().flat_map(|line| wrap(line, PAGE_WIDTH - 4)).collect();
-        let widest = lines.iter().map(|line| line.chars().count()).max().unwrap_or(0);
-        let inside = widest.max(heading.chars().count() + 3).max(40);
+        let widest = lines.iter().map(|line| columns::width(&line)).max().unwrap_or(0);
+        let inside = widest.max(columns::width(&heading) + 3).max(40);
         let frame = |left: &str, right: &str, filled: &str| {
-            let rest = inside + 2 - filled.chars().count();
+            let rest = inside + 2 - columns::width(&filled);
             format!("{left}{filled}{}{right}", "═".repeat(rest))
         };
         self.line(&frame("╔", "╗", &format!("═ {heading} ")), Style::Fault);
@@ -423,14 +365,9 @@ impl<'a> Page<'a> {
 /// the whole value.
 fn caption(value: &str, width: usize) -> (String, bool) {
     let whole = Shape::parse_simplified(value).to_string();
-    let forms = [whole.as_str(), variant_name(value)];
-    let text = forms.into_iter().find(|text| text.chars().count() <= width).unwrap_or_default();
+    let forms = [whole.as_str(), head(value)];
+    let text = forms.into_iter().find(|text| columns::width(&text) <= width).unwrap_or_default();
     (text.to_string(), text == whole)
-}
-
-/// Returns the name that a printed value starts with, which may be empty.
-fn variant_name(value: &str) -> &str {
-    value.split(['(', '{', '[', ' ', '"']).next().unwrap_or_default()
 }
 
 /// Centres a label between two columns, padded with spaces if there is room.
@@ -438,40 +375,10 @@ fn label(row: &mut TextRow, low: usize, high: usize, text: &str, style: Style) {
     if text.is_empty() {
         return;
     }
-    let width = text.chars().count();
+    let width = columns::width(&text);
     let padded = if width + 6 <= high - low { format!(" {text} ") } else { text.to_string() };
-    let left = low + (high - low + 1).saturating_sub(padded.chars().count()) / 2;
+    let left = low + (high - low + 1).saturating_sub(columns::width(&padded)) / 2;
     row.put(left, &padded, style);
-}
-
-/// Wraps `text` at `width`, at spaces where possible. Continuation lines are indented.
-pub(crate) fn wrap(text: &str, width: usize) -> Vec<String> {
-    let mut lines = Vec::new();
-    let indented = (text.len() - text.trim_start().len()).min(width / 2);
-    let indent = (indented + 2).min(width / 2);
-    let mut line = " ".repeat(indented);
-    let mut empty = true;
-    for word in text.split_whitespace() {
-        let mut word: Vec<char> = word.chars().collect();
-        let used = line.chars().count();
-        if !empty && used + 1 + word.len() > width {
-            lines.push(std::mem::replace(&mut line, " ".repeat(indent)));
-            empty = true;
-        }
-        while word.len() > width.saturating_sub(indent).max(1) {
-            let rest = word.split_off(width.saturating_sub(indent).max(1));
-            line.extend(word);
-            lines.push(std::mem::replace(&mut line, " ".repeat(indent)));
-            word = rest;
-        }
-        if !empty {
-            line.push(' ');
-        }
-        line.extend(word);
-        empty = false;
-    }
-    lines.push(line);
-    lines
 }
 
 #[cfg(test)]
@@ -479,6 +386,7 @@ mod tests {
     use test_support::golden::pin_lines;
 
     use super::*;
+    use crate::explain::label::Choices;
     use crate::explain::render;
     use crate::explain::toy::{golden, scenario, two_leaders};
 
@@ -553,24 +461,12 @@ mod tests {
     }
 
     #[test]
-    fn wrapped_lines_fit_the_width() {
-        for text in ["", "a", "several words of a sentence", &"x".repeat(50), "  indented words"] {
-            for width in 4..20 {
-                let lines = wrap(text, width);
-                assert!(lines.iter().all(|line| line.chars().count() <= width), "{lines:?}");
-                let unspaced = |text: &str| text.replace(' ', "");
-                assert_eq!(unspaced(&lines.concat()), unspaced(text));
-            }
-        }
-    }
-
-    #[test]
     fn diagrams_show_the_choices_of_every_kind_of_step() {
         let plain = render(&scenario(3), &two_leaders(), None);
         assert!(plain.steps.iter().any(|step| step.kind == StepKind::Restart));
         for index in 0..plain.steps.len() {
             let mut trace = plain.clone();
-            trace.steps[index].label += &format!(" ({CHOOSING} Lose(4))");
+            trace.steps[index].label_parts.choices = Choices::Described("Lose(4)".to_string());
             for diagram in [trace.to_text(), trace.to_mermaid(), trace.to_svg()] {
                 assert!(diagram.contains("Lose(4)"), "step {index}: {diagram}");
             }

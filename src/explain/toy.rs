@@ -3,10 +3,14 @@
 //! A node whose timer fires requests votes, and becomes leader with a majority. Votes are kept only
 //! in memory, so a restarted node can vote twice in one term.
 
+use crate::explain::change::NodeChange;
+use crate::explain::label::StepLabel;
+use crate::explain::{RenderedStep, StepKind};
 use crate::invariants::{Agreement, InvariantResult};
 use crate::protocol::{NodeId, Protocol, Units};
 use crate::scenario::invariant::Observed;
 use crate::scenario::{Clocks, Faults, TimerBound, To};
+use crate::util::changes::{ParsedDebug, TRACE_WIDTH};
 use crate::{Act, Invariant, Outbox, Scenario, Step};
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -202,20 +206,13 @@ pub(crate) fn golden(name: &str, actual: &str) {
     test_support::golden::golden(&format!("src/explain/goldens/{name}"), actual);
 }
 
-/// Returns the delivery of `subject`, with the given changes.
-pub(crate) fn rendered_step(subject: &str, changes: &[&str]) -> super::RenderedStep {
-    super::RenderedStep {
-        number: 1,
-        node: 0,
-        kind: super::StepKind::Deliver,
-        label: format!("deliver {subject}"),
-        subject: subject.to_string(),
-        client: None,
-        from: None,
-        sent_at: None,
-        sends: Vec::new(),
-        events: Vec::new(),
-        changes: crate::util::words::to_strings(changes),
-        up: true,
+/// Returns a delivery of `subject` that changes the printed state from `old` to `new`.
+pub(crate) fn rendered_step(subject: &str, old: &str, new: &str) -> RenderedStep {
+    let [old, new] = [old, new].map(|state| ParsedDebug::new(&format_args!("{state}")));
+    let changes = old.changes_within(&new, TRACE_WIDTH).into_iter();
+    let label = StepLabel { verb: "deliver".to_string(), ..StepLabel::default() };
+    RenderedStep {
+        diffs: changes.map(|change| NodeChange::of_state(change, false)).collect(),
+        ..RenderedStep::new(1, 0, StepKind::Deliver, subject.to_string(), label)
     }
 }

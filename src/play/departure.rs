@@ -1,7 +1,7 @@
 //! Follows the trace of a bug with the correct protocol, as far as that can.
 
 use super::Play;
-use crate::explain::renderer::{describe_refusal, describe_step};
+use crate::explain::label::{describe_refusal, describe_step};
 use crate::system::replay::try_step;
 
 impl Play {

@@ -507,12 +507,9 @@ mod tests {
     }
 
     #[test]
-    fn the_page_has_the_markers_of_the_renderer() {
-        use crate::explain::markers::{CHOOSING, TIMERS, TIMERS_FIELD};
-        use crate::util::changes::ARROW;
-        let quoted = [TIMERS, TIMERS_FIELD, ARROW].map(|marker| format!("'{marker}'"));
-        for marker in quoted.into_iter().chain([format!("({CHOOSING} ")]) {
-            assert!(page::PAGE.contains(&marker), "{marker}");
+    fn the_page_has_the_notation_of_the_renderer() {
+        for notation in ["'timers'", "'state.timers'", "/ → /", "(choosing "] {
+            assert!(page::PAGE.contains(notation), "{notation}");
         }
     }
 }

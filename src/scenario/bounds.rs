@@ -4,7 +4,8 @@ use std::fmt;
 
 use crate::protocol::{Links, NodeId, Protocol, Span};
 use crate::scenario::{Bound, Clocks, Faults, Scenario, TimerBound, TimerRule};
-use crate::util::shape::{folded, simplified_debug};
+use crate::util::columns::folded;
+use crate::util::shape::simplified_debug;
 use crate::util::words::{pluralize, to_strings};
 
 /// The most characters of an input in a list.

@@ -91,6 +91,7 @@ use crate::protocol::{Act, ClientId, Links, NodeId, Outbox, Protocol, Step};
 use crate::scenario::invariant::Goal;
 use crate::util::lists::distinct;
 use crate::util::names::choose_among;
+use crate::util::scan::{Id, with_names};
 
 pub(crate) use rules::{ClientScript, ConstraintPredicate, StateConstraint, TimingAssumption};
 pub use rules::{Clocks, TimerRule, Timers, To, Waypoint};
@@ -179,7 +180,10 @@ impl<P: Protocol> Scenario<P> {
 
     /// Replaces the node ids in `text` with their names, which invariants do not know.
     pub(crate) fn with_node_names(&self, text: &str) -> String {
-        self.with_client_names(NodeId::replace_ids(text, &|node| self.node_name(node)))
+        with_names(text, &|id| match id {
+            Id::Node(node) => Some(self.node_name(NodeId::at(node))),
+            Id::Client(_) => self.client_name(id),
+        })
     }
 
     /// Returns the reason of a violation as reports show it.
@@ -189,7 +193,12 @@ impl<P: Protocol> Scenario<P> {
 
     /// Replaces the client ids in `text` with their [names](Protocol::client_name).
     pub(crate) fn with_client_names(&self, text: String) -> String {
-        ClientId::replace_ids(text, &|client| self.protocol.client_name(client))
+        with_names(&text, &|id| self.client_name(id))
+    }
+
+    fn client_name(&self, id: Id) -> Option<String> {
+        let Id::Client(client) = id else { return None };
+        self.protocol.client_name(ClientId(client)).map(str::to_string)
     }
 
     /// Looks up nodes by name.

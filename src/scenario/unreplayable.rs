@@ -5,6 +5,7 @@ use std::fmt;
 
 use crate::protocol::{Protocol, Step};
 use crate::scenario::{Failure, Scenario, Violation};
+use crate::util::columns::folded;
 
 const REMEDY: &str = "take random numbers and time from the outbox, and replace hash maps \
     with `BTreeMap`. For code that you cannot change, `splitbrain_process::sealed` makes all three repeat; \
@@ -52,8 +53,7 @@ impl UnreplayableRun {
         let mut text = String::from(if skipped > 0 { "\n      …" } else { "" });
         for (number, step) in (1..).zip(&self.steps).skip(skipped) {
             let mark = if number == self.steps.len() { '✗' } else { ' ' };
-            let rest = if step.chars().count() > MAX_WIDTH { "…" } else { "" };
-            text += &format!("\n{mark}{number:6}  {step:.MAX_WIDTH$}{rest}");
+            text += &format!("\n{mark}{number:6}  {}", folded(step, MAX_WIDTH));
         }
         text
     }

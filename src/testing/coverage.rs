@@ -3,15 +3,17 @@
 use crate::explore::coverage::{Category, Coverage, KindCount, Unreached};
 use crate::protocol::Protocol;
 use crate::system::untyped::AnyScenario;
+use crate::util::columns;
 use crate::util::words::pluralize;
 
 /// Describes what happened, what never did, and what makes the state space large.
 pub(super) fn describe_coverage(scenario: &AnyScenario, coverage: &Coverage) -> String {
     let mut text = "\ncoverage, in distinct handler calls:".to_string();
-    let width = coverage.kinds.iter().map(|kind| kind.name.len()).max().unwrap_or(0);
+    let width = coverage.kinds.iter().map(|kind| columns::width(&kind.name)).max().unwrap_or(0);
     for KindCount { sort, name, calls, idle, nodes, .. } in &coverage.kinds {
         let nodes = Vec::from_iter(nodes.iter().map(|node| scenario.node_name(*node))).join(", ");
-        text += &format!("\n  {:7}  {name:width$}  {calls:7} at {nodes}", noun(*sort));
+        let name = columns::left_aligned(name, width);
+        text += &format!("\n  {:7}  {name}  {calls:7} at {nodes}", noun(*sort));
         if *idle > 0 {
             text += &format!("; {idle} without an effect");
         }

@@ -2,10 +2,10 @@
 
 use crate::check::Warnings;
 use crate::check::summary::Summary;
-use crate::explain::text::wrap;
 use crate::scenario::facts::Note;
 use crate::testing::Warning;
 use crate::testing::files::warnings_folder;
+use crate::util::columns::wrap;
 
 /// The width of a line, and of the column of its label.
 const WIDTH: usize = 100;

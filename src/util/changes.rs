@@ -1,10 +1,12 @@
 //! Describes what a step changed in a node, by comparing `Debug` output.
 
 use std::collections::VecDeque;
-use std::fmt::Debug;
+use std::fmt::{self, Debug};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
-use crate::util::shape::{Shape, folded};
+use crate::util::columns::{self, folded};
+use crate::util::shape::Shape;
+use crate::util::words::to_strings;
 
 /// The width to which values are shortened in violation reasons, which are saved in files.
 const REASON_WIDTH: usize = 60;
@@ -22,14 +24,73 @@ pub(crate) const ARROW: &str = " → ";
 /// The path of a change to a whole value.
 pub(crate) const WHOLE_STATE: &str = "state";
 
-/// Splits a change such as `term: 1 → 2` into its path and its difference.
-pub(crate) fn split_change(line: &str) -> Option<(&str, &str)> {
-    line.split_once(": ")
+/// How a value has changed.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Diff {
+    /// `1 → 2`.
+    Replaced { old: Shape, new: Shape },
+    /// What a collection has lost and gained: `− [b] + [c, d]`.
+    Edited { removed: Option<Shape>, added: Option<Shape> },
+    /// A value without a known predecessor.
+    Set(Shape),
+}
+
+impl Diff {
+    fn replaced(old: &Shape, new: &Shape, width: usize) -> Diff {
+        Diff::Replaced { old: old.folded(width), new: new.folded(width) }
+    }
+
+    /// Returns the value after the change, unless only a part of it is known.
+    pub(crate) fn new_value(&self) -> Option<&Shape> {
+        match self {
+            Diff::Replaced { new, .. } | Diff::Set(new) => Some(new),
+            Diff::Edited { .. } => None,
+        }
+    }
+
+    /// Applies `map` to each value.
+    pub(crate) fn map(&self, map: &dyn Fn(&Shape) -> Shape) -> Diff {
+        match self {
+            Diff::Replaced { old, new } => Diff::Replaced { old: map(old), new: map(new) },
+            Diff::Edited { removed, added } => {
+                Diff::Edited { removed: removed.as_ref().map(map), added: added.as_ref().map(map) }
+            }
+            Diff::Set(value) => Diff::Set(map(value)),
+        }
+    }
+}
+
+impl fmt::Display for Diff {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Diff::Replaced { old, new } => write!(f, "{old}{ARROW}{new}"),
+            Diff::Edited { removed, added } => {
+                let halves = removed.iter().map(|items| format!("− {items}"));
+                let halves = halves.chain(added.iter().map(|items| format!("+ {items}")));
+                f.write_str(&Vec::from_iter(halves).join(" "))
+            }
+            Diff::Set(value) => write!(f, "{value}"),
+        }
+    }
+}
+
+/// A change to a part of a value, which prints as `term: 1 → 2`.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Change {
+    /// The fields and indices that lead to the part. It is empty for the whole value.
+    pub(crate) path: String,
+    pub(crate) diff: Diff,
+}
+
+impl fmt::Display for Change {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}: {}", if self.path.is_empty() { WHOLE_STATE } else { &self.path }, self.diff)
+    }
 }
 
 /// Returns the differences between two values, one per line.
 pub(crate) fn changes(one: &impl Debug, other: &impl Debug) -> Vec<String> {
-    ParsedDebug::new(one).changes_within(&ParsedDebug::new(other), REASON_WIDTH)
+    to_strings(&ParsedDebug::new(one).changes_within(&ParsedDebug::new(other), REASON_WIDTH))
 }
 
 /// Says on one line how two unequal values differ, even if they are too long to show.
@@ -39,8 +100,8 @@ pub(crate) fn difference(one: &impl Debug, other: &impl Debug) -> String {
         return "something that `Debug` omits".to_string();
     }
     let [one, other] = [ParsedDebug::new(one), ParsedDebug::new(other)];
-    let lines = one.changes_within(&other, REASON_WIDTH);
-    if lines == one.changes_within(&other, texts[0].len() + texts[1].len()) {
+    let lines = to_strings(&one.changes_within(&other, REASON_WIDTH));
+    if lines == to_strings(&one.changes_within(&other, texts[0].len() + texts[1].len())) {
         return lines.join("; ");
     }
 
@@ -57,20 +118,21 @@ pub(crate) fn field_changes(
     before: &Shape,
     after: &Shape,
     width: usize,
-) -> Vec<String> {
-    let mut diff = Changes { lines: Vec::new(), width };
-    let whole = format!("{before}{ARROW}{after}");
+) -> Vec<Change> {
+    let mut diff = Changes { found: Vec::new(), width };
     let max = match (before, after) {
         // A change for each index would be no shorter.
         (Shape::List(old), Shape::List(new)) if old.len() == new.len() => 2 * MAX_REPLACEMENT_WIDTH,
         _ => MAX_REPLACEMENT_WIDTH,
     };
-    if before != after && whole.chars().count() <= max {
-        record(name, &format_replacement(before, after, width), &mut diff);
+    if before != after && columns::width(&format!("{before}{ARROW}{after}")) <= max {
+        record(name, Diff::replaced(before, after, width), &mut diff);
     } else {
         compare(name, before, after, &mut diff);
     }
-    diff.lines
+    // A view has the entries of its logs as atoms, so that they are compared and folded whole.
+    let parsed = |value: &Shape| Shape::parse(&value.to_string());
+    diff.found.into_iter().map(|it| Change { diff: it.diff.map(&parsed), ..it }).collect()
 }
 
 /// The `Debug` output of a value, which is parsed at most once.
@@ -115,29 +177,29 @@ impl ParsedDebug {
         Shape::parse_abridged(&self.text, max)
     }
 
-    /// Returns the differences, one per line: `term: 1 → 2`, `log: + [(1, x)]`.
+    /// Returns the differences, such as `term: 1 → 2` and `log: + [(1, x)]`.
     /// Values are shortened to `width` columns.
-    pub(crate) fn changes_within(&self, after: &ParsedDebug, width: usize) -> Vec<String> {
+    pub(crate) fn changes_within(&self, after: &ParsedDebug, width: usize) -> Vec<Change> {
         if self.text == after.text {
             return Vec::new();
         }
-        let mut diff = Changes { lines: Vec::new(), width };
+        let mut diff = Changes { found: Vec::new(), width };
         match Shape::parse_differences(&self.text, &after.text) {
             Some([old, new]) => compare("", &old, &new, &mut diff),
             None => compare("", self.shape(), after.shape(), &mut diff),
         }
-        if diff.lines.is_empty() {
+        if diff.found.is_empty() {
             // The texts differ only in something that parsing discards, such as spaces.
-            let (before, after) = (folded(&self.text, width), folded(&after.text, width));
-            record("", &format!("{before}{ARROW}{after}"), &mut diff);
+            let [old, new] = [self, after].map(|value| Shape::Atom(folded(&value.text, width)));
+            record("", Diff::Replaced { old, new }, &mut diff);
         }
-        diff.lines
+        diff.found
     }
 }
 
 /// The differences found so far, and the width to which their values are shortened.
 struct Changes {
-    lines: Vec<String>,
+    found: Vec<Change>,
     width: usize,
 }
 
@@ -160,8 +222,8 @@ fn compare(path: &str, before: &Shape, after: &Shape, diff: &mut Changes) {
                 ([old], [new]) if !matches!((old, new), (Shape::Atom(_), Shape::Atom(_))) => {
                     compare(path, old, new, diff);
                 }
-                _ if before.to_string().chars().count() <= MAX_TUPLE_WIDTH => {
-                    record(path, &format_replacement(before, after, diff.width), diff);
+                _ if before.fits(MAX_TUPLE_WIDTH) => {
+                    record(path, Diff::replaced(before, after, diff.width), diff);
                 }
                 _ => {
                     for (index, (old, new)) in items.iter().zip(others).enumerate() {
@@ -172,9 +234,9 @@ fn compare(path: &str, before: &Shape, after: &Shape, diff: &mut Changes) {
         }
         (Shape::List(items), Shape::List(others)) => compare_lists(path, items, others, diff),
         (Shape::Set(items), Shape::Set(others)) => {
-            let removed = items.iter().filter(|item| !others.contains(item)).collect();
-            let added = others.iter().filter(|item| !items.contains(item)).collect();
-            record(path, &format_diff(removed, added, Shape::Set, diff.width), diff);
+            let removed = items.iter().filter(|item| !others.contains(item)).cloned().collect();
+            let added = others.iter().filter(|item| !items.contains(item)).cloned().collect();
+            record(path, edited([removed, added], Shape::Set, diff.width), diff);
         }
         (Shape::Map(entries), Shape::Map(others)) => compare_maps(path, entries, others, diff),
         (Shape::Map(entries), Shape::Set(others)) if others.is_empty() => {
@@ -183,7 +245,7 @@ fn compare(path: &str, before: &Shape, after: &Shape, diff: &mut Changes) {
         (Shape::Set(items), Shape::Map(others)) if items.is_empty() => {
             compare_maps(path, &[], others, diff);
         }
-        _ => record(path, &format_replacement(before, after, diff.width), diff),
+        _ => record(path, Diff::replaced(before, after, diff.width), diff),
     }
 }
 
@@ -203,9 +265,9 @@ fn compare_lists(path: &str, before: &[Shape], after: &[Shape], diff: &mut Chang
     let head = before.iter().zip(after).take_while(|(old, new)| old == new).count();
     let ends = before.iter().rev().zip(after.iter().rev());
     let tail = ends.take(shortest - head).take_while(|(old, new)| old == new).count();
-    let removed = before[head..before.len() - tail].iter().collect();
-    let added = after[head..after.len() - tail].iter().collect();
-    record(path, &format_diff(removed, added, Shape::List, diff.width), diff);
+    let removed = before[head..before.len() - tail].to_vec();
+    let added = after[head..after.len() - tail].to_vec();
+    record(path, edited([removed, added], Shape::List, diff.width), diff);
 }
 
 fn compare_maps(
@@ -222,47 +284,30 @@ fn compare_maps(
             compare(&format!("{path}[{key}]"), old, &new, diff);
         }
     }
-    let difference = |map: &[(Shape, Shape)], other: &[(Shape, Shape)]| -> Vec<Shape> {
-        map.iter()
-            .filter(|(key, _)| value(other, key).is_none())
-            .map(|(key, value)| Shape::Atom(format!("{key}: {value}")))
-            .collect()
+    let difference = |map: &[(Shape, Shape)], other: &[(Shape, Shape)]| {
+        let own =
+            Vec::from_iter(map.iter().filter(|(key, _)| value(other, key).is_none()).cloned());
+        let own = (!own.is_empty()).then_some(Shape::Map(own))?;
+        Some(if own.fits(diff.width) { own } else { own.to_depth(0) })
     };
     let (removed, added) = (difference(before, after), difference(after, before));
-    if !(removed.is_empty() && added.is_empty()) {
-        let change =
-            format_diff(removed.iter().collect(), added.iter().collect(), Shape::Set, diff.width);
-        record(path, &change, diff);
+    if removed.is_some() || added.is_some() {
+        record(path, Diff::Edited { removed, added }, diff);
     }
 }
 
-/// Formats as `− [b] + [c, d]`, omitting an empty half.
-fn format_diff(
-    removed: Vec<&Shape>,
-    added: Vec<&Shape>,
-    wrap: fn(Vec<Shape>) -> Shape,
-    width: usize,
-) -> String {
-    let half = |sign: char, items: Vec<&Shape>| {
-        let bracketed = wrap(items.iter().map(|item| (*item).clone()).collect());
-        (!items.is_empty()).then(|| format!("{sign} {}", bracketed.folded(width)))
-    };
-    let halves: Vec<String> =
-        [half('−', removed), half('+', added)].into_iter().flatten().collect();
-    halves.join(" ")
-}
-
-fn format_replacement(before: &Shape, after: &Shape, width: usize) -> String {
-    format!("{}{ARROW}{}", before.folded(width), after.folded(width))
+fn edited(halves: [Vec<Shape>; 2], wrap: fn(Vec<Shape>) -> Shape, width: usize) -> Diff {
+    let [removed, added] =
+        halves.map(|items| (!items.is_empty()).then(|| wrap(items).folded(width)));
+    Diff::Edited { removed, added }
 }
 
 fn field_path(path: &str, field: &str) -> String {
     if path.is_empty() { field.to_string() } else { format!("{path}.{field}") }
 }
 
-fn record(path: &str, change: &str, diff: &mut Changes) {
-    let path = if path.is_empty() { WHOLE_STATE } else { path };
-    diff.lines.push(format!("{path}: {change}"));
+fn record(path: &str, diff: Diff, changes: &mut Changes) {
+    changes.found.push(Change { path: path.to_string(), diff });
 }
 
 #[cfg(test)]
@@ -271,7 +316,7 @@ mod tests {
 
     fn changes(before: &str, after: &str) -> Vec<String> {
         let parsed = |text: &str| ParsedDebug::new(&format_args!("{text}"));
-        parsed(before).changes_within(&parsed(after), TRACE_WIDTH)
+        to_strings(&parsed(before).changes_within(&parsed(after), TRACE_WIDTH))
     }
 
     /// Returns a long value with `items` in each kind of collection, at several depths.
@@ -311,10 +356,11 @@ mod tests {
                 let whole = [one, other].map(|text| Shape::parse_simplified(text));
                 assert_eq!(Shape::parse_abridged(other, 3), whole[1].abridged(3), "{other}");
                 for (old, new) in [(0, 1), (1, 0)] {
-                    let mut expected = Changes { lines: Vec::new(), width: TRACE_WIDTH };
+                    let mut expected = Changes { found: Vec::new(), width: TRACE_WIDTH };
                     compare("", &whole[old], &whole[new], &mut expected);
                     let texts = [one, other];
-                    assert_eq!(changes(texts[old], texts[new]), expected.lines, "{one}\n{other}");
+                    let expected = to_strings(&expected.found);
+                    assert_eq!(changes(texts[old], texts[new]), expected, "{one}\n{other}");
                 }
             }
         }
@@ -331,7 +377,7 @@ mod tests {
     #[test]
     fn a_field_that_is_too_long_to_show_has_its_differences() {
         let [old, new] = [40, 41].map(|len| Shape::parse(&format!("{:?}", Vec::from_iter(0..len))));
-        assert_eq!(field_changes("log", &old, &new, TRACE_WIDTH), ["log: + [40]"]);
+        assert_eq!(to_strings(&field_changes("log", &old, &new, TRACE_WIDTH)), ["log: + [40]"]);
     }
 
     #[test]

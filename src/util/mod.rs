@@ -2,12 +2,15 @@
 //!
 //! - `graph`, `lists`, `offset_index`: algorithms and collections.
 //! - `parallel`: runs work on several threads; `random`: reproducible sampling.
-//! - `shape`: parses `Debug` output; `changes`: compares two such values.
+//! - `scan`: finds the literals and ids in `Debug` output; `shape`: parses it; `changes`: compares two
+//!   such values.
+//! - `columns`: the width of text in a terminal, and wrapping.
 //! - `names`, `words`, `shell`: suggestions, plurals and quoting for messages.
 //! - `function_id`: identifies a user's function across processes.
 //! - `exact`: large integers in JSON; `folder`: folders that survive a power failure.
 
 pub(crate) mod changes;
+pub mod columns;
 pub mod exact;
 pub(crate) mod folder;
 pub(crate) mod function_id;
@@ -17,6 +20,7 @@ pub(crate) mod names;
 pub(crate) mod offset_index;
 pub(crate) mod parallel;
 pub(crate) mod random;
+pub(crate) mod scan;
 pub(crate) mod shape;
 pub mod shell;
 pub(crate) mod words;

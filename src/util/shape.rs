@@ -7,6 +7,9 @@ mod partial;
 
 use std::fmt;
 
+use crate::util::columns::{folded, width};
+use crate::util::scan::tokens;
+
 /// The limit on nesting in everything that is read: logs, generated tests and `Debug` output. The
 /// first two are refused when they reach it. Deeper parts of a shape stay unparsed, as atoms.
 pub(crate) const MAX_DEPTH: usize = 128;
@@ -43,7 +46,7 @@ impl Shape {
     pub(crate) fn parse(text: &str) -> Shape {
         let text = text.trim();
         let atom = || Shape::Atom(text.to_string());
-        Scanner::new(text).map_or_else(atom, |scanner| scanner.parse(scanner.whole(), 0))
+        Parser::new(text).map_or_else(atom, |parser| parser.parse(parser.whole(), 0))
     }
 
     /// Parses `Debug` output, and drops newtype names that repeat the field's name: `term: Term(2)`
@@ -122,71 +125,82 @@ impl Shape {
         }
     }
 
-    /// Formats with `…` for everything nested deeper than `depth`: `Leader { followers: […] }` for
-    /// 1. Brackets around a single atom, as in `Some(3)`, do not count.
-    fn to_depth(&self, depth: usize) -> String {
-        match (self, depth) {
-            (Shape::Atom(text), _) => text.clone(),
-            (Shape::Struct { name, .. }, 0) => format!("{name} {{…}}"),
-            (Shape::Tuple { items, .. }, _) if matches!(items.as_slice(), [Shape::Atom(_)]) => {
-                self.to_string()
-            }
-            (Shape::Tuple { name, items }, 0) if !items.is_empty() => format!("{name}(…)"),
-            (Shape::List(items), 0) if !items.is_empty() => "[…]".to_string(),
-            (Shape::Set(_) | Shape::Map(_), 0) if self.to_string() != "{}" => "{…}".to_string(),
-            (_, depth) => self.format_with(&|part| part.to_depth(depth.saturating_sub(1))),
-        }
+    /// Returns a copy with `rewrite` applied to each atom and name.
+    pub(crate) fn map_text(&self, rewrite: &dyn Fn(&str) -> String) -> Shape {
+        self.map_parts(rewrite, &|part| part.map_text(rewrite))
     }
 
-    /// Formats in at most `width` columns, omitting the deepest parts first.
-    pub(crate) fn folded(&self, width: usize) -> String {
-        let fits = |text: &String| text.chars().count() <= width;
-        let whole = self.to_string();
-        if fits(&whole) {
-            return whole;
-        }
-        let shallower = (0..4).rev().map(|depth| self.to_depth(depth)).find(fits);
-        shallower.unwrap_or_else(|| folded(&whole, width))
-    }
-
-    /// Formats the top level, using `part` for the children.
-    fn format_with(&self, part: &dyn Fn(&Shape) -> String) -> String {
+    /// Rebuilds the top level, with `text` applied to its own text and `part` to its children.
+    fn map_parts(&self, text: &dyn Fn(&str) -> String, part: &dyn Fn(&Shape) -> Shape) -> Shape {
+        let all = |items: &[Shape]| items.iter().map(part).collect();
         match self {
-            Shape::Atom(text) => text.clone(),
+            Shape::Atom(atom) => Shape::Atom(text(atom)),
             Shape::Struct { name, fields } => {
-                let fields = fields.iter().map(|(field, value)| match field.as_str() {
-                    ".." => "..".to_string(),
-                    _ => format!("{field}: {}", part(value)),
-                });
-                format!("{name} {{ {} }}", joined(fields))
+                let fields = fields.iter().map(|(field, value)| (text(field), part(value)));
+                Shape::Struct { name: text(name), fields: fields.collect() }
             }
-            Shape::Tuple { name, items } => format!("{name}({})", joined(items.iter().map(part))),
-            Shape::List(items) => format!("[{}]", joined(items.iter().map(part))),
-            Shape::Set(items) => format!("{{{}}}", joined(items.iter().map(part))),
+            Shape::Tuple { name, items } => Shape::Tuple { name: text(name), items: all(items) },
+            Shape::List(items) => Shape::List(all(items)),
+            Shape::Set(items) => Shape::Set(all(items)),
             Shape::Map(entries) => {
-                let entries = entries.iter().map(|(k, v)| format!("{}: {}", part(k), part(v)));
-                format!("{{{}}}", joined(entries))
+                Shape::Map(entries.iter().map(|(key, value)| (part(key), part(value))).collect())
             }
         }
+    }
+
+    /// Replaces everything nested deeper than `depth` with `…`: `Leader { followers: […] }` for 1.
+    /// Brackets around a single atom, as in `Some(3)`, do not count.
+    pub(crate) fn to_depth(&self, depth: usize) -> Shape {
+        let rest = || vec![Shape::Atom("…".to_string())];
+        match (self, depth) {
+            (Shape::Struct { name, .. }, 0) => Shape::Atom(format!("{name} {{…}}")),
+            (Shape::Tuple { name, items }, 0) if !matches!(items[..], [] | [Shape::Atom(_)]) => {
+                Shape::Tuple { name: name.clone(), items: rest() }
+            }
+            (Shape::List(items), 0) if !items.is_empty() => Shape::List(rest()),
+            (Shape::Set(items), 0) if !items.is_empty() => Shape::Set(rest()),
+            (Shape::Map(entries), 0) if !entries.is_empty() => Shape::Set(rest()),
+            _ => self.map_parts(&str::to_string, &|part| part.to_depth(depth.saturating_sub(1))),
+        }
+    }
+
+    /// Returns whether the value prints in at most `columns`.
+    pub(crate) fn fits(&self, columns: usize) -> bool {
+        width(&self.to_string()) <= columns
+    }
+
+    /// Shortens the value to `columns`, omitting the deepest parts first.
+    pub(crate) fn folded(&self, columns: usize) -> Shape {
+        if self.fits(columns) {
+            return self.clone();
+        }
+        let shallower = (0..4).rev().map(|depth| self.to_depth(depth)).find(|it| it.fits(columns));
+        shallower.unwrap_or_else(|| Shape::Atom(folded(&self.to_string(), columns)))
     }
 }
 
 /// Formats like the original output.
 impl fmt::Display for Shape {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.format_with(&|part| part.to_string()))
+        let all = |items: &[Shape]| joined(items.iter().map(Shape::to_string));
+        match self {
+            Shape::Atom(text) => f.write_str(text),
+            Shape::Struct { name, fields } => {
+                let fields = fields.iter().map(|(field, value)| match field.as_str() {
+                    ".." => "..".to_string(),
+                    _ => format!("{field}: {value}"),
+                });
+                write!(f, "{name} {{ {} }}", joined(fields))
+            }
+            Shape::Tuple { name, items } => write!(f, "{name}({})", all(items)),
+            Shape::List(items) => write!(f, "[{}]", all(items)),
+            Shape::Set(items) => write!(f, "{{{}}}", all(items)),
+            Shape::Map(entries) => {
+                let entries = entries.iter().map(|(key, value)| format!("{key}: {value}"));
+                write!(f, "{{{}}}", joined(entries))
+            }
+        }
     }
-}
-
-/// Splits `text` at its unescaped quotes, so that every second part is inside a string.
-pub(crate) fn split_at_quotes(text: &str) -> impl Iterator<Item = &str> {
-    let mut is_escaped = false;
-    let is_quote = move |ch: char| {
-        let is_quote = ch == '"' && !is_escaped;
-        is_escaped = ch == '\\' && !is_escaped;
-        is_quote
-    };
-    text.split(is_quote)
 }
 
 /// Returns the name that a value starts with, such as `RequestVote` for `RequestVote { term: 2 }`.
@@ -210,15 +224,6 @@ pub(crate) fn simplified_debug(value: &impl fmt::Debug) -> String {
     Shape::parse_simplified(&format!("{value:?}")).to_string()
 }
 
-/// Truncates `text` to `width` columns, ending in `…` if it was cut.
-pub(crate) fn folded(text: &str, width: usize) -> String {
-    if text.chars().count() <= width {
-        return text.to_string();
-    }
-    let kept: String = text.chars().take(width.saturating_sub(1)).collect();
-    format!("{}…", kept.trim_end())
-}
-
 /// A bracket, comma or colon outside of quotes.
 struct Delimiter {
     /// The byte offset in the text.
@@ -229,7 +234,7 @@ struct Delimiter {
 }
 
 /// A text and its marks in order, so that it is scanned once however deeply it is nested.
-struct Scanner<'a> {
+struct Parser<'a> {
     text: &'a str,
     delims: Vec<Delimiter>,
 }
@@ -249,18 +254,14 @@ struct Items<'a> {
     parts: Vec<TextRange>,
 }
 
-impl<'a> Scanner<'a> {
-    /// Returns `None` if brackets or quotes are unbalanced.
+impl<'a> Parser<'a> {
+    /// Returns `None` if brackets are unbalanced.
     fn new(text: &'a str) -> Option<Self> {
-        let bytes = text.as_bytes();
         let mut delims: Vec<Delimiter> = Vec::new();
         let mut open = Vec::new();
-        let mut offset = 0;
-        while let Some(&delim) = bytes.get(offset) {
-            let index = delims.len();
+        for (offset, token) in tokens(text) {
+            let (index, delim) = (delims.len(), token.as_bytes()[0]);
             match delim {
-                b'"' => offset += string_end(&bytes[offset..])?,
-                b'\'' => offset += char_literal_end(&text[offset..]),
                 b'(' | b'[' | b'{' => {
                     open.push(index);
                     delims.push(Delimiter { offset, byte: delim, close: index });
@@ -276,9 +277,8 @@ impl<'a> Scanner<'a> {
                 b',' | b':' => delims.push(Delimiter { offset, byte: delim, close: index }),
                 _ => {}
             }
-            offset += 1;
         }
-        open.is_empty().then_some(Scanner { text, delims })
+        open.is_empty().then_some(Parser { text, delims })
     }
 
     fn whole(&self) -> TextRange {
@@ -398,56 +398,6 @@ impl<'a> Scanner<'a> {
     }
 }
 
-/// Returns the contents of a quoted string or character, undoing the escapes of `Debug`.
-pub(crate) fn unquoted(literal: &str) -> Option<String> {
-    let quote = literal.chars().next().filter(|ch| matches!(ch, '"' | '\''))?;
-    let mut rest = literal.strip_prefix(quote)?.strip_suffix(quote)?.chars();
-    let mut text = String::new();
-    while let Some(ch) = rest.next() {
-        text.push(match ch {
-            '\\' => match rest.next()? {
-                'n' => '\n',
-                'r' => '\r',
-                't' => '\t',
-                '0' => '\0',
-                'u' => {
-                    let (code, after) = rest.as_str().strip_prefix('{')?.split_once('}')?;
-                    rest = after.chars();
-                    char::from_u32(u32::from_str_radix(code, 16).ok()?)?
-                }
-                same => same,
-            },
-            // An unescaped quote means that this is not a single literal.
-            ch if ch == quote => return None,
-            ch => ch,
-        });
-    }
-    Some(text)
-}
-
-/// Returns the offset of the closing quote of a string, if there is one.
-fn string_end(text: &[u8]) -> Option<usize> {
-    let mut escaped = false;
-    let end = text[1..].iter().position(|byte| {
-        let ends = *byte == b'"' && !escaped;
-        escaped = *byte == b'\\' && !escaped;
-        ends
-    })?;
-    Some(end + 1)
-}
-
-/// Returns the offset of the closing quote of a `char` literal, or 0 for a plain apostrophe.
-fn char_literal_end(text: &str) -> usize {
-    let mut after = text.char_indices().skip(1);
-    match (after.next(), after.next()) {
-        (Some((_, '\\')), Some(_)) => {
-            after.take(10).find(|(_, c)| *c == '\'').map_or(0, |(offset, _)| offset)
-        }
-        (Some(_), Some((offset, '\''))) => offset,
-        _ => 0,
-    }
-}
-
 fn is_name(text: &str) -> bool {
     text.chars().all(|c| c.is_alphanumeric() || "_:#".contains(c))
 }
@@ -525,7 +475,7 @@ mod tests {
             (12, "Leader {…}"),
             (7, "Leader…"),
         ] {
-            assert_eq!(Shape::parse(text).folded(width), expected);
+            assert_eq!(Shape::parse(text).folded(width).to_string(), expected);
         }
     }
 

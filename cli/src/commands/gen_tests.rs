@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::json;
 use splitbrain::catalog::{Engine, Request};
 use splitbrain::conformance::{GeneratedTests, ScenarioCoverage};
+use splitbrain::internal::columns::{self, left_aligned, right_aligned};
 
 use super::CheckOutput;
 use crate::arguments::{GenTests, Invocation};
@@ -159,11 +160,11 @@ fn print_counts(page: &mut Page, generated: &GeneratedTests, omitted: &[&str]) {
 
 /// Prints the number of cases in which each kind of message arrives late or again.
 fn print_late_messages(page: &mut Page, generated: &GeneratedTests) {
-    let Some(width) = generated.late.iter().map(|late| late.what.chars().count()).max() else {
+    let Some(width) = generated.late.iter().map(|late| columns::width(&late.what)).max() else {
         return;
     };
     let row = |kind: &str, [stale, duplicated, restarted]: [String; 3]| {
-        format!("  {kind:width$}  {stale:>5}  {duplicated:>10}  {restarted:>15}")
+        format!("  {}  {stale:>5}  {duplicated:>10}  {restarted:>15}", left_aligned(kind, width))
     };
     page.gap();
     page.headline(Tone::Plain, "cases in which a message arrives late or again");
@@ -178,11 +179,14 @@ fn print_late_messages(page: &mut Page, generated: &GeneratedTests) {
 fn print_arms(page: &mut Page, generated: &GeneratedTests) {
     let roles: BTreeSet<&str> = generated.arms.iter().map(|arm| arm.role.as_str()).collect();
     let kinds: BTreeSet<&str> = generated.arms.iter().map(|arm| arm.what.as_str()).collect();
-    let Some(width) = kinds.iter().map(|kind| kind.chars().count()).max() else { return };
+    let Some(width) = kinds.iter().map(|kind| columns::width(&kind)).max() else { return };
     let row = |first: &str, cell: &dyn Fn(&str) -> String| {
-        let cells =
-            roles.iter().map(|role| format!("  {:>1$}", cell(role), role.chars().count().max(4)));
-        format!("  {first:width$}{}", cells.collect::<String>()).trim_end().to_string()
+        let cells = roles
+            .iter()
+            .map(|role| format!("  {}", right_aligned(&cell(role), columns::width(role).max(4))));
+        format!("  {}{}", left_aligned(first, width), cells.collect::<String>())
+            .trim_end()
+            .to_string()
     };
     page.gap();
     page.headline(Tone::Plain, "cases, by input and node role");

@@ -4,6 +4,7 @@ use std::fmt::Write as _;
 
 use serde::Serialize;
 use splitbrain::catalog::{AnyModel, Equivalent};
+use splitbrain::internal::columns;
 
 use super::count;
 use crate::parameters::format_settings;
@@ -95,12 +96,15 @@ pub(crate) fn table(rows: &[Row]) -> String {
         let bug = format!("{} {}", row.model, row.bug);
         [bug, row.invariant.to_string(), shortest, states, runs, line, shrunk]
     }));
-    let width = |column: usize| lines.iter().map(|line| line[column].chars().count()).max();
+    let width = |column: usize| lines.iter().map(|line| columns::width(&line[column])).max();
     let widths: Vec<usize> = (0..7).map(|column| width(column).unwrap_or(0)).collect();
     let mut text = String::new();
     for line in &lines {
-        let cells: Vec<String> =
-            line.iter().zip(&widths).map(|(cell, width)| format!("{cell:<width$}")).collect();
+        let cells: Vec<String> = line
+            .iter()
+            .zip(&widths)
+            .map(|(cell, width)| columns::left_aligned(cell, *width))
+            .collect();
         let _ = writeln!(text, "{}", cells.join("  ").trim_end());
     }
     text

@@ -1,6 +1,7 @@
 //! Prints the list of models, and the description of one model.
 
 use splitbrain::catalog::{AnyModel, Catalog, Engine};
+use splitbrain::internal::columns;
 
 use super::command::Command;
 use super::{Page, Tone, WIDTH};
@@ -27,13 +28,10 @@ pub(crate) fn list(page: &mut Page, catalog: &Catalog, program: &str) {
     let Some(first) = catalog.models().next() else {
         return page.line("The catalog has no models.");
     };
-    let width = catalog.models().map(|model| model.name().chars().count()).max().unwrap_or(0);
+    let width = catalog.models().map(|model| columns::width(model.name())).max().unwrap_or(0);
     for model in catalog.models() {
-        let mut line = format!("{:width$}  {}", model.name(), summary(model));
-        if line.chars().count() > WIDTH {
-            line = line.chars().take(WIDTH - 1).chain(['…']).collect();
-        }
-        page.line(line.trim_end());
+        let line = format!("{}  {}", columns::left_aligned(model.name(), width), summary(model));
+        page.line(columns::folded(&line, WIDTH).trim_end());
     }
     page.gap();
     let [list, check] =

@@ -1,6 +1,7 @@
 //! The report of `linearize`.
 
 use serde_json::{Value, json};
+use splitbrain::internal::columns;
 use splitbrain::{Evidence, Omission, Verdict, Violation};
 use splitbrain_histories::objects::{
     Checked, HistoryReport, HistoryVerdict, Object, Operation, PossibleState,
@@ -368,7 +369,7 @@ impl Window {
             }
             chosen.push(candidate);
             let wider = draw(analysis, operation, &chosen, linearized, end);
-            if wider.lines().any(|line| line.chars().count() > MAX_WIDTH) {
+            if wider.lines().any(|line| columns::width(&line) > MAX_WIDTH) {
                 chosen.pop();
                 break;
             }
@@ -397,10 +398,7 @@ fn draw(
             None if index == operation => "✗ ".to_string(),
             None => String::new(),
         };
-        let mut text = format!("{mark}{}", describe(op));
-        if text.chars().count() > MAX_TEXT_LEN {
-            text = text.chars().take(MAX_TEXT_LEN - 1).chain(['…']).collect();
-        }
+        let text = columns::folded(&format!("{mark}{}", describe(op)), MAX_TEXT_LEN);
         let to = op.to.filter(|to| *to <= end);
         Bar { process: op.process.clone(), from: op.from, to, unknown: op.to.is_none(), text }
     });

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use splitbrain::internal::columns::{left_aligned, width};
 use splitbrain_histories::record::Process;
 
 /// An operation to be drawn.
@@ -18,7 +19,7 @@ pub(crate) struct Bar {
 
 impl Bar {
     fn width(&self) -> usize {
-        self.text.chars().count() + 2
+        width(&self.text) + 2
     }
 }
 
@@ -43,28 +44,27 @@ pub(crate) fn render(bars: &[Bar]) -> String {
         _ => String::new(),
     };
     let names: Vec<String> = rows.keys().map(name).collect();
-    let max_width = names.iter().map(|name| name.chars().count()).max().unwrap_or(0);
+    let max_width = names.iter().map(|name| width(&name)).max().unwrap_or(0);
     let mut output = String::new();
     for (name, bars) in names.iter().zip(rows.values()) {
-        let mut line: Vec<char> = Vec::new();
+        let mut line = String::new();
         for (index, bar) in bars.iter().enumerate() {
             let from = columns[&bar.from];
             // An operation without a response ends before the next operation of its process.
             let open_end = bars.get(index + 1).map_or(last + 2, |next| columns[&next.from] - 2);
             let to = bar.to.map_or(open_end, |to| columns[&to]);
-            line.resize(from, ' ');
+            line = left_aligned(&line, from);
             line.push('├');
             let inner_width = to - from - 1;
             let before = (inner_width - bar.width()) / 2;
             line.extend(std::iter::repeat_n('─', before));
             line.push(' ');
-            line.extend(bar.text.chars());
+            line += &bar.text;
             line.push(' ');
             line.extend(std::iter::repeat_n('─', inner_width - before - bar.width()));
-            line.extend(end_cap(bar).chars());
+            line += end_cap(bar);
         }
-        let line: String = line.into_iter().collect();
-        output.push_str(&format!("  {name:<max_width$}  {line}\n"));
+        output.push_str(&format!("  {}  {line}\n", left_aligned(name, max_width)));
     }
     output
 }

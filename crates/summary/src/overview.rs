@@ -3,6 +3,7 @@
 
 use splitbrain::catalog::Engine;
 use splitbrain::internal::check::ModelReport;
+use splitbrain::internal::columns;
 use splitbrain::report::{Assumption, ExploreReport, Facts, Note, SimulateReport, SystemReport};
 
 use crate::brief::UsualBounds;
@@ -175,7 +176,7 @@ impl Overview {
         let mut all = Vec::new();
         for (system, engine, own) in checks {
             let simulated = *engine == Engine::Simulate;
-            width = width.max(title(system, simulated).chars().count());
+            width = width.max(columns::width(&title(system, simulated)));
             all.push((simulated, bounds(own).1));
         }
         let mut shared = Vec::new();
@@ -206,7 +207,7 @@ impl Overview {
     pub fn brief(checks: &[(SystemReport, Engine, Vec<Assumption>)]) -> Overview {
         let mut overview = Overview::new(checks);
         if checks.len() > MAX_UNABRIDGED {
-            let widths = checks.iter().map(|(system, ..)| brief_title(system).chars().count());
+            let widths = checks.iter().map(|(system, ..)| columns::width(&brief_title(system)));
             overview.width = widths.max().unwrap_or_default();
             overview.usual =
                 Some([false, true].map(|simulated| UsualBounds::new(checks, simulated)));

@@ -1,5 +1,6 @@
 //! The layout of a report.
 
+use splitbrain::internal::columns::{left_aligned, width, wrap_words};
 use splitbrain::internal::printable;
 
 /// The width of a page.
@@ -119,9 +120,9 @@ impl Page {
         for (index, item) in items.iter().enumerate() {
             let last = index + 1 == items.len();
             let item = format!("{item}{}", if last { "" } else { separator });
-            let needed = item.trim_end().chars().count();
+            let needed = width(item.trim_end());
             match lines.last_mut() {
-                Some(line) if margin + line.chars().count() + needed <= self.width => {
+                Some(line) if margin + width(&line) + needed <= self.width => {
                     line.push_str(&item);
                 }
                 Some(_) | None => lines.push(item),
@@ -136,7 +137,7 @@ impl Page {
 
     /// Appends a label and a text that is never wrapped, so that it can be pasted.
     pub fn unwrapped_row(&mut self, label: &str, text: &str) {
-        self.line(&format!("{:INDENT$}{label:<LABEL_WIDTH$}{text}", ""));
+        self.line(&format!("{:INDENT$}{}{text}", "", left_aligned(label, LABEL_WIDTH)));
     }
 
     /// Like [`row`](Page::row), with a label that is `columns` wide.
@@ -145,8 +146,8 @@ impl Page {
             return;
         }
         let margin = INDENT + columns;
-        let mut first = format!("{:INDENT$}{label:<columns$}", "");
-        for line in wrap(text, self.width.saturating_sub(margin)) {
+        let mut first = format!("{:INDENT$}{}", "", left_aligned(label, columns));
+        for line in wrap_words(text, self.width.saturating_sub(margin)) {
             self.line(&format!("{first}{line}"));
             first = " ".repeat(margin);
         }
@@ -157,29 +158,11 @@ impl Page {
         if rows.is_empty() {
             return;
         }
-        let max_width = rows.iter().map(|(name, _)| name.chars().count()).max().unwrap_or_default();
+        let max_width = rows.iter().map(|(name, _)| width(&name)).max().unwrap_or_default();
         self.gap();
         self.headline(Tone::Plain, title);
         for (name, text) in rows {
             self.row_with_width(max_width + 2, name, text);
         }
     }
-}
-
-/// Wraps `text` at spaces into lines of at most `width` columns.
-fn wrap(text: &str, width: usize) -> Vec<String> {
-    let mut lines = vec![String::new()];
-    for word in text.split(' ') {
-        let line = lines.last_mut().expect("at least one line");
-        let fits = line.is_empty() || line.chars().count() + 1 + word.chars().count() <= width;
-        match (fits, line.is_empty()) {
-            (true, true) => line.push_str(word),
-            (true, false) => {
-                line.push(' ');
-                line.push_str(word);
-            }
-            (false, _) => lines.push(word.to_string()),
-        }
-    }
-    lines
 }

@@ -8,7 +8,7 @@ use crate::check::fix::{Engines, FixRequest, Judgement, KeptFile};
 use crate::check::{CheckRequest, check_scenario};
 use crate::counterexample::findings::finish_again;
 use crate::counterexample::{Counterexample, FoundBy};
-use crate::explain::renderer::{describe_refusal, describe_step};
+use crate::explain::label::{describe_refusal, describe_step};
 use crate::observer::Observer;
 use crate::protocol::Protocol;
 use crate::report::ProofAdvice;

@@ -8,7 +8,7 @@ use crate::check::CheckRequest;
 use crate::check::costs::Costs;
 use crate::check::fix::{Engines, FixRequest, Judgement, KeptFile, Observers};
 use crate::counterexample::Counterexample;
-use crate::explain::renderer::{describe_refusal, describe_step};
+use crate::explain::label::{describe_refusal, describe_step};
 use crate::observer::{NoObserver, Observer, StopRecorder};
 use crate::protocol::Saved;
 use crate::report::{Recheck, ReplayDetails, ReplayOutcome, ReplayReport};

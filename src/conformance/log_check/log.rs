@@ -22,6 +22,7 @@ use crate::counterexample::FileError;
 use crate::protocol::NodeId;
 use crate::system::untyped::AnyScenario;
 use crate::util::names::choose_among;
+use crate::util::scan::{Id, with_names};
 use crate::util::words::pluralize;
 
 /// The number of parsed lines cached per node.
@@ -140,13 +141,10 @@ impl Log {
 
     /// Replaces node ids in `text` with the log's own names, except within quotes.
     pub(super) fn with_node_names(&self, text: &str) -> String {
-        let name_of = |node: NodeId| self.names.get(node.index()).cloned().unwrap_or_default();
-        let parts =
-            crate::util::shape::split_at_quotes(text).enumerate().map(|(at, part)| match at % 2 {
-                0 => NodeId::replace_standalone_ids(part, &name_of),
-                _ => part.to_string(),
-            });
-        parts.collect::<Vec<_>>().join("\"")
+        with_names(text, &|id| match id {
+            Id::Node(node) => self.names.get(node).cloned(),
+            Id::Client(_) => None,
+        })
     }
 
     /// Describes the log's own node names, if any: `n0 is a, n1 is b`.

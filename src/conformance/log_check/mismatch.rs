@@ -17,9 +17,10 @@ use crate::conformance::fields::{self, Difference, normalize};
 use crate::conformance::pairing::Pairing;
 use crate::protocol::{Act, NodeId};
 use crate::system::untyped::AnyStep;
+use crate::util::columns::folded;
 use crate::util::lists::SharedSort;
 use crate::util::names::suggestion;
-use crate::util::shape::{Shape, folded};
+use crate::util::shape::Shape;
 
 /// The maximum number of alternatives reported.
 const MAX_ALTERNATIVES: usize = 4;
@@ -106,7 +107,7 @@ fn printed_stimulus(step: &AnyStep) -> String {
 }
 
 fn abbreviate_debug(value: &impl std::fmt::Debug) -> String {
-    Shape::parse_simplified(&format!("{value:?}")).folded(MAX_WIDTH)
+    Shape::parse_simplified(&format!("{value:?}")).folded(MAX_WIDTH).to_string()
 }
 
 fn describe_effect((to, effect): &(Option<NodeId>, Rc<ValueView>)) -> String {

@@ -67,7 +67,7 @@ impl Vocabulary {
         }
         let known: Vec<&str> = known.iter().map(String::as_str).collect();
         let hint = if known.is_empty() { "it has none".into() } else { choose_among(&known, name) };
-        let name = crate::util::shape::folded(name, 80);
+        let name = crate::util::columns::folded(name, 80);
         Err(format!(
             "the model has no {noun} `{name}`; {hint}; or skip such lines (--ignore {}={name})",
             verb.name()

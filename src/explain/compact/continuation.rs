@@ -1,9 +1,10 @@
 //! The fault-free run that follows a counterexample to `converges`. The bug often shows only there.
 
 use super::effects::MAX_VALUE_LEN;
+use crate::explain::change::{state_changes, timer_changes};
 use crate::explain::described::{StepValues, Wording};
+use crate::explain::label::{StepLabel, subject};
 use crate::explain::rendered::{Ending, RenderedStep, RenderedTrace, Sent};
-use crate::explain::renderer::{label, name_clients, node_changes, subject};
 use crate::protocol::{ClientId, Occurrence};
 use crate::scenario::Scope;
 use crate::system::convergence::record_continuation;
@@ -16,17 +17,16 @@ pub(in crate::explain) const SHOWN_STEPS: usize = 14;
 
 /// If `trace` violates a `converges` invariant in `world`, appends the first steps of the run that
 /// does not converge, and replaces the nodes with those at its end. A run that panics is appended whole.
-/// Returns whether it does.
 #[inline]
 pub(super) fn append_continuation(
     scenario: &AnyScenario,
     trace: &mut RenderedTrace,
     world: &mut AnyWorld,
     wording: Wording<'_>,
-) -> bool {
-    let Ending::Breaks { invariant, .. } = &trace.ending else { return false };
+) {
+    let Ending::Breaks { invariant, .. } = &trace.ending else { return };
     let scope = scenario.find_invariant(invariant).map(|invariant| &invariant.scope);
-    let Some(Scope::Converges(within, predicate)) = scope else { return false };
+    let Some(Scope::Converges(within, predicate)) = scope else { return };
     let record = |limit| record_continuation(scenario, &world.nodes, *within, &**predicate, limit);
     let mut run = record(SHOWN_STEPS);
     if run.has_panicked && run.steps > SHOWN_STEPS {
@@ -59,27 +59,16 @@ pub(super) fn append_continuation(
             message: simplified_debug(message),
             ends: Vec::new(),
         });
+        let nodes = (&*handled.before, &*handled.after);
+        let mut diffs = state_changes(&mut None, None, nodes, MAX_VALUE_LEN);
+        diffs.extend(timer_changes(scenario, nodes, fired));
+        let label = StepLabel::new(scenario, &AnyStep::new(handled.node, act.clone()), kind, None);
         let mut step = RenderedStep {
-            number: trace.steps.len() + 1,
-            node: handled.node.index(),
-            kind,
-            label: label(scenario, &AnyStep::new(handled.node, act.clone()), kind, &subject, None),
-            subject,
-            client: None,
             from,
-            sent_at: None,
             sends: sends.collect(),
             events: handled.events.iter().map(simplified_debug).collect(),
-            changes: node_changes(
-                scenario,
-                &mut None,
-                None,
-                &handled.before,
-                &handled.after,
-                fired,
-                MAX_VALUE_LEN,
-            ),
-            up: true,
+            diffs,
+            ..RenderedStep::new(trace.steps.len() + 1, handled.node.index(), kind, subject, label)
         };
         let [old, new] =
             [&handled.before, &handled.after].map(|node| wording.view(scenario, step.node, node));
@@ -87,12 +76,12 @@ pub(super) fn append_continuation(
         let values = StepValues {
             act: &act,
             views,
-            nodes: (&handled.before, &handled.after),
+            has_clock: handled.after.clock.is_some(),
             sends: &handled.sends,
             events: &handled.events,
         };
         wording.rewrite(scenario, &mut step, &values, MAX_VALUE_LEN);
-        name_clients(scenario, &mut step);
+        step.finish(scenario);
 
         let mut senders =
             trace.steps[start..].iter_mut().filter(|earlier| Some(earlier.node) == from);
@@ -112,7 +101,10 @@ pub(super) fn append_continuation(
         if let Ending::Breaks { step, .. } = &mut trace.ending {
             *step = trace.steps.len();
         }
-        return true;
+        if let Some(last) = trace.steps.last_mut() {
+            last.panics = true;
+        }
+        return;
     }
     let end = match run.steps - run.first.len() {
         0 => format!("no further step completes within {within}"),
@@ -121,5 +113,4 @@ pub(super) fn append_continuation(
         }
     };
     trace.remarks.push((trace.steps.len(), end));
-    false
 }

@@ -2,15 +2,16 @@
 
 use std::collections::BTreeMap;
 
+use super::CompactDiagram;
 use super::page::SHORT_TRACE;
 use super::states::is_recovery;
-use super::{CompactDiagram, parse_with_names};
-use crate::explain::markers::{CHOOSING, CLOCK_FIELD, ROLE, TIMERS, TIMERS_FIELD};
-use crate::explain::notation::{Notation, name_of, split_outside};
+use crate::explain::change::{NodeChange, Part};
+use crate::explain::notation::{Notation, name_of};
 use crate::explain::rendered::{Ending, RenderedStep, Sent, StepKind};
 use crate::explain::step_words::list_receivers;
-use crate::scenario::failure::text::describes_handler_panic;
-use crate::util::changes::{ARROW, WHOLE_STATE, split_change};
+use crate::util::changes::{ARROW, Diff};
+use crate::util::columns::width;
+use crate::util::scan::{head, outermost, tokens};
 use crate::util::shape::Shape;
 
 /// The longest `Debug` output that is shown whole in the violating step and in a final state.
@@ -72,10 +73,9 @@ impl<'a> Describer<'a> {
             }
             Ending::RanToEnd | Ending::WentAnotherWay { .. } => String::new(),
         };
-        let changes = steps.iter().flat_map(|step| &step.changes);
         let mut paths = BTreeMap::new();
-        for (path, _) in changes.filter_map(|line| split_outside(line, ": ")) {
-            *paths.entry(path).or_default() += 1;
+        for change in steps.iter().flat_map(|step| &step.diffs) {
+            *paths.entry(change.path.as_str()).or_default() += 1;
         }
         let variants = reason(diagram).split(|ch: char| !ch.is_alphanumeric());
         let variants = variants
@@ -101,12 +101,18 @@ impl<'a> Describer<'a> {
         self.diagram.described.contains(&step.node)
     }
 
-    /// Parses a value of `step`, with the names of nodes.
+    /// Returns a value of `step` with the names of nodes, and abridged if it is very long.
+    #[inline]
+    fn shown(&self, step: &RenderedStep, value: &Shape) -> Shape {
+        let max = if self.is_violating(step) { MAX_VALUE_LEN } else { MAX_STEP_VALUE_LEN };
+        let shape = self.diagram.trace.shape_with_names(value);
+        if value.fits(max) { shape } else { shape.abridged(3).folded(max) }
+    }
+
+    /// The same for a printed value.
     #[inline]
     fn parse(&self, step: &RenderedStep, value: &str) -> Shape {
-        let max = if self.is_violating(step) { MAX_VALUE_LEN } else { MAX_STEP_VALUE_LEN };
-        let shape = parse_with_names(&self.diagram.trace, value);
-        if value.len() <= max { shape } else { Shape::parse(&shape.abridged(3).folded(max)) }
+        self.shown(step, &Shape::parse(value))
     }
 
     /// Describes what happened in a step.
@@ -131,7 +137,7 @@ impl<'a> Describer<'a> {
         };
         text.extend(self.origin(step).map(|origin| format!(", {origin}")));
         text.extend(self.overtaken(step).map(|sent| format!(", overtaking that of step {sent}")));
-        text.extend(step.choices().map(|choices| format!(", {CHOOSING} {choices}")));
+        text.extend(step.choices().map(|choices| format!(", choosing {choices}")));
         text
     }
 
@@ -189,11 +195,11 @@ impl<'a> Describer<'a> {
         let is_violating = self.is_violating(step);
         let shown = if is_violating { "" } else { action };
         // A description leaves out timers, unless they decide recovery or are all that changes.
-        let has_more = step.changes.len() + step.events.len() + step.sends.len() > 1 || !step.up;
+        let has_more = step.diffs.len() + step.events.len() + step.sends.len() > 1 || !step.up;
         let omits_timers = self.is_described(step) && self.routine() == Rank::Routine && has_more;
-        for line in &step.changes {
-            if !(omits_timers && matches!(split_change(line), Some((TIMERS, _)))) {
-                effects.push(self.change(step, line, shown));
+        for change in &step.diffs {
+            if !(omits_timers && change.part == Part::Timers) {
+                effects.push(self.change(step, change, shown));
             }
         }
         // Which of several events the monitor read is not known. The last tends to be the result.
@@ -213,21 +219,17 @@ impl<'a> Describer<'a> {
             effects.push(Effect { text: format!("emits {text}"), rank });
         }
         effects.extend(self.sends(step, shown, !effects.is_empty()));
-        let panics = self.diagram.continuation_panics
-            || self.diagram.kind.is_none() && ends_in_handler_panic(&self.diagram.trace.ending);
-        if is_violating && panics {
+        if is_violating && step.panics {
             effects.push(Effect { text: "panics".to_string(), rank: Rank::Essential });
         }
         if effects.is_empty()
             && matches!(step.kind, StepKind::Deliver | StepKind::Timeout | StepKind::Input)
         {
             // A timer that is reset again and again never fires.
-            let own = self.diagram.trace.left_out + step.number;
-            let resets = self.diagram.resets.iter().filter(|(number, _)| *number == own);
-            let timers =
-                resets.map(|(_, timer)| self.notation.format(&self.parse(step, timer), ""));
+            let resets = step.resets.iter().filter(|_| self.routine() != Rank::Routine);
+            let timers = resets.map(|timer| self.notation.format(&self.shown(step, timer), ""));
             let text = match Vec::from_iter(timers).join(", ").as_str() {
-                "" if step.kind == StepKind::Timeout && self.diagram.expiries.contains(&own) => {
+                "" if step.expires && is_recovery(self.diagram.kind) => {
                     "does nothing, and does not set the timer again".to_string()
                 }
                 "" if self.diagram.has_machines => "view unchanged".to_string(),
@@ -275,8 +277,9 @@ impl<'a> Describer<'a> {
             let mut text = self.notation.format(&self.parse(step, &sent.message), shown);
             if (arrives || has_other_effects)
                 && !self.is_violating(step)
-                && text.len() > max_len
-                && let Some(end) = text.find(['(', '[', '{']).filter(|end| *end > 0)
+                && width(&text) > max_len
+                && let Some((end @ 1.., _)) =
+                    { tokens(&text).find(|(_, token)| ["(", "[", "{"].contains(token)) }
             {
                 text = text[..end].trim_end().to_string();
             }
@@ -302,35 +305,45 @@ impl<'a> Describer<'a> {
     }
 
     #[inline]
-    fn change(&self, step: &RenderedStep, line: &str, shown: &str) -> Effect {
-        let (path, diff) = split_outside(line, ": ").unwrap_or((WHOLE_STATE, line));
-        let short = parse_with_names(&self.diagram.trace, self.shorten(path)).to_string();
+    fn change(&self, step: &RenderedStep, change: &NodeChange, shown: &str) -> Effect {
+        let NodeChange { part, path, diff } = change;
+        let short = self.diagram.trace.with_names(self.shorten(change));
         let field = path.rsplit('.').next().unwrap_or(path);
         let restarts = matches!(step.kind, StepKind::Restart | StepKind::Wiped | StepKind::Start);
-        let (text, old, new) = match split_outside(diff, ARROW) {
-            Some((old, new)) => {
-                let (old, new) = self.replacement(step, old, new, shown, restarts);
+        let format = |value: &Shape| self.notation.format(&self.shown(step, value), shown);
+        let (mut old, mut new) = (String::new(), String::new());
+        let text = match diff {
+            Diff::Replaced { old: before, new: after } => {
+                (old, new) = self.replacement(step, before, after, shown, restarts);
                 let arrow = if old.contains(' ') || new.contains(' ') { ARROW } else { "→" };
-                (format!("{old}{arrow}{new}"), old, new)
+                format!("{old}{arrow}{new}")
             }
-            None => (self.difference(step, diff, shown), String::new(), String::new()),
+            Diff::Edited { removed, added } => {
+                let halves = removed.iter().map(|items| format!("−{}", format(items)));
+                let halves = halves.chain(added.iter().map(|items| format!("+{}", format(items))));
+                Vec::from_iter(halves).join(" ")
+            }
+            // The field was not part of the node's view before.
+            Diff::Set(value) if self.is_described(step) => format!("= {}", format(value)),
+            Diff::Set(value) => format(value),
         };
         let decreases = matches!((counter(&old), counter(&new)), (Some(old), Some(new)) if old.0 == new.0 && new.1 < old.1);
         let highlights = &self.diagram.highlights;
-        let variant = diff.rsplit(ARROW).next().and_then(|new| new.split(['(', ' ']).next());
-        let variant = variant.filter(|name| !["Some", "None"].contains(name)).unwrap_or_default();
+        let printed = diff.new_value().map(Shape::to_string).unwrap_or_default();
+        let variant = Some(head(&printed)).filter(|name| !["Some", "None"].contains(name));
         let is_announced = new.len() > 5 && step.events.iter().any(|event| event.contains(&new));
-        let is_nested = short.contains('.') && ![TIMERS_FIELD, CLOCK_FIELD].contains(&path);
-        let rank = if path == TIMERS {
+        let is_nested =
+            short.contains('.') && !matches!(part, Part::TimersField | Part::ClockField);
+        let rank = if *part == Part::Timers {
             self.routine()
         } else if restarts
             || decreases
                 && self
                     .paths
-                    .get(path)
+                    .get(path.as_str())
                     .is_some_and(|times| *times <= MAX_RARE || !short.contains('['))
             || highlights.roles.contains(&field) && !is_nested
-            || path == ROLE && self.is_described(step)
+            || *part == Part::Role && self.is_described(step)
         {
             Rank::Essential
         } else if highlights.epochs.contains(&field)
@@ -339,7 +352,7 @@ impl<'a> Describer<'a> {
             Rank::Ordinary
         } else if self.is_described(step)
             || self.is_mentioned(&short)
-            || self.is_mentioned(variant)
+            || variant.is_some_and(|name| self.is_mentioned(name))
             || is_announced
             || old == "None" && new.contains(", ")
         {
@@ -355,7 +368,7 @@ impl<'a> Describer<'a> {
             Rank::Ordinary
         };
         let is_new_role =
-            short == ROLE && new.starts_with(char::is_uppercase) && !old.contains('(');
+            short == "role" && new.starts_with(char::is_uppercase) && !old.contains('(');
         Effect {
             text: if is_new_role { format!("{old}→{new}") } else { format!("{short} {text}") },
             rank,
@@ -368,18 +381,17 @@ impl<'a> Describer<'a> {
     fn replacement(
         &self,
         step: &RenderedStep,
-        old: &str,
-        new: &str,
+        old: &Shape,
+        new: &Shape,
         shown: &str,
         restarts: bool,
     ) -> (String, String) {
-        let (old, new) = (self.parse(step, old), self.parse(step, new));
+        let (old, new) = (self.shown(step, old), self.shown(step, new));
         let (old, new) = (self.notation.unwrap(&old), self.notation.unwrap(&new));
         let is_same_variant = name_of(old) == name_of(new);
         let format = |value: &Shape, max: usize| {
             let text = self.notation.format_labelled(value, shown);
-            let is_whole =
-                text.chars().count() <= max || is_same_variant || name_of(value).is_empty();
+            let is_whole = width(&text) <= max || is_same_variant || name_of(value).is_empty();
             if is_whole || matches!(value, Shape::Atom(_)) {
                 text
             } else {
@@ -395,27 +407,14 @@ impl<'a> Describer<'a> {
         (format(old, if restarts { long } else { short }), format(new, max))
     }
 
-    /// Formats what a collection lost and gained: `−[a] +[b]`.
-    #[inline]
-    fn difference(&self, step: &RenderedStep, diff: &str, shown: &str) -> String {
-        let format = |value: &str| self.notation.format(&self.parse(step, value), shown);
-        match (diff.strip_prefix("− "), diff.strip_prefix("+ ")) {
-            (Some(rest), _) => match split_outside(rest, " + ") {
-                Some((removed, added)) => format!("−{} +{}", format(removed), format(added)),
-                None => format!("−{}", format(rest)),
-            },
-            (_, Some(added)) => format!("+{}", format(added)),
-            // The field was not part of the node's view before.
-            (None, None) if self.is_described(step) => format!("= {}", format(diff)),
-            (None, None) => format(diff),
-        }
-    }
-
     /// Removes leading fields from a long path, as far as no other path ends in the same way.
     #[inline]
-    fn shorten<'p>(&self, whole: &'p str) -> &'p str {
-        if whole == TIMERS_FIELD && !self.paths.contains_key(TIMERS) {
-            return TIMERS;
+    fn shorten<'p>(&self, change: &'p NodeChange) -> &'p str {
+        let whole = change.path.as_str();
+        if let Some(field) = change.field().filter(|_| change.part == Part::TimersField)
+            && !self.paths.contains_key(field)
+        {
+            return field;
         }
 
         let mut path = whole;
@@ -429,8 +428,8 @@ impl<'a> Describer<'a> {
                         start.is_empty() || !is_wrapper && start.ends_with('.')
                     })
             };
-            let is_long =
-                split_outside(rest, ".").is_some() && rest.starts_with(char::is_alphabetic);
+            let is_long = outermost(rest).any(|(_, token)| token == ".")
+                && rest.starts_with(char::is_alphabetic);
             if !is_wrapper && !is_long || self.paths.keys().any(collides) {
                 break;
             }
@@ -444,12 +443,6 @@ impl<'a> Describer<'a> {
     fn is_mentioned(&self, name: &str) -> bool {
         words(name).iter().any(|word| self.keywords.iter().any(|keyword| keyword.starts_with(word)))
     }
-}
-
-/// A rendered trace has only the text of its failure.
-fn ends_in_handler_panic(ending: &Ending) -> bool {
-    let Ending::Breaks { invariant, reason, .. } = ending else { return false };
-    describes_handler_panic(invariant, reason)
 }
 
 #[inline]

@@ -3,7 +3,8 @@
 
 use crate::explain::folds::is_idle_tick;
 use crate::explain::rendered::{RenderedStep, RenderedTrace, StepKind};
-use crate::explain::text::{Style, TextRow};
+use crate::explain::text_row::{Style, TextRow};
+use crate::util::columns::width;
 
 /// The columns between two names, which is the length of the shortest arrow.
 const GAP: usize = 2;
@@ -29,14 +30,14 @@ impl<'a> Lanes<'a> {
         for (node, name) in trace.nodes.iter().enumerate().filter(|_| trace.has_nodes()) {
             if steps().any(|step| step.node == node || step.from == Some(node)) {
                 columns[node] = Some(right);
-                right += name.chars().count() + GAP;
+                right += width(&name) + GAP;
             }
         }
         let up = vec![true; trace.nodes.len()];
         let mut lanes = Lanes { trace, columns, left, right, up };
         if right > left + room {
             lanes.columns.fill(None);
-            let widest = steps().map(|step| lanes.route(step).chars().count() + GAP).max();
+            let widest = steps().map(|step| width(&lanes.route(step)) + GAP).max();
             lanes.right = left + widest.filter(|widest| *widest <= room).unwrap_or(0);
         }
         lanes
@@ -82,14 +83,14 @@ impl<'a> Lanes<'a> {
         };
         let sender = &self.trace.nodes[from];
         let (leftward, rightward) = arrowheads(step);
-        let after_name = end + name.chars().count();
+        let after_name = end + width(&name);
         if start == end {
             row.put(after_name, "↩", style);
             return row;
         }
         row.put(start, sender, Style::Plain);
         if start < end {
-            let tail = start + sender.chars().count();
+            let tail = start + width(&sender);
             row.put(tail, &format!("{rightward:─>0$}", end - tail), style);
         } else {
             row.put(after_name, &format!("{leftward:─<0$}", start - after_name), style);

@@ -15,17 +15,17 @@ use crate::explain::described::Wording;
 use crate::explain::highlights::Highlights;
 use crate::explain::notation::push_unique;
 use crate::explain::rendered::{Ending, RenderedTrace};
-use crate::explain::renderer::{NodeViews, Renderer, Rendering, render_with};
+use crate::explain::renderer::{Renderer, render_with};
 use crate::explain::stall::{COMPACT_STEPS, RenderedRun};
-use crate::explain::text::wrap;
-use crate::protocol::Protocol;
+use crate::protocol::StateView;
 use crate::protocol::asides::Aside;
 use crate::scenario::InvariantKind;
 use crate::simulate::Rerun;
 use crate::system::SearchState;
-use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
+use crate::system::untyped::{AnyScenario, AnyStep};
+use crate::util::columns::wrap;
 use crate::util::lists::distinct;
-use crate::util::shape::{Shape, split_at_quotes};
+use crate::util::shape::Shape;
 
 /// The default width of the text.
 const WIDTH: usize = 100;
@@ -39,7 +39,7 @@ const REASON_LINES: usize = 2;
 /// Each step has its message and the effects that are most likely to matter, and counts the others.
 /// Runs of clock ticks and repeated rounds take one row. The violating step has all its effects, and
 /// is followed by the states that the invariant read. Nodes and messages appear as the protocol
-/// [describes](Protocol::describe_state) them. [`RenderedTrace::to_text`] has every detail.
+/// [describes](crate::Protocol::describe_state) them. [`RenderedTrace::to_text`] has every detail.
 #[derive(Clone, Debug)]
 pub struct CompactDiagram {
     trace: RenderedTrace,
@@ -58,24 +58,16 @@ pub struct CompactDiagram {
     /// The numbers of the steps that changed the monitor of that invariant.
     observed: Vec<usize>,
     pinned: Vec<PinnedField>,
-    /// For a failure of liveness: the timers that a step has reset, each with its number.
-    resets: Vec<(usize, String)>,
-    /// For the same: the numbers of the timeouts after which their timer is not set.
-    expiries: Vec<usize>,
     /// Whether the trace is a long run that does not stabilize. Its changes matter more than its
     /// last state.
     is_unstable: bool,
     /// Whether the nodes are machines, of whose state the trace has only a view.
     has_machines: bool,
-    /// Whether the trace ends with a panic in the run of `converges`.
-    continuation_panics: bool,
     states: Vec<states::FinalState>,
     /// The nodes that the protocol describes.
     described: Vec<usize>,
     /// The roles of the nodes before the first step, if they differ.
     initial_roles: Option<String>,
-    /// The asides of the steps, each with the number of its step. Remarks have the names of nodes.
-    asides: Vec<(usize, Aside)>,
     /// The explanations that the protocol's views give.
     legend: Vec<String>,
     bug: Option<PlantedBug>,
@@ -107,6 +99,7 @@ impl CompactDiagram {
     #[inline]
     pub fn from_trace(trace: RenderedTrace) -> CompactDiagram {
         CompactDiagram {
+            described: distinct(views(&trace).map(|(node, _)| node)),
             trace,
             excerpts: Vec::new(),
             open_requests: Vec::new(),
@@ -116,15 +109,10 @@ impl CompactDiagram {
             kind: None,
             is_unstable: false,
             has_machines: false,
-            continuation_panics: false,
             pinned: Vec::new(),
-            resets: Vec::new(),
-            expiries: Vec::new(),
             observed: Vec::new(),
             states: Vec::new(),
-            described: Vec::new(),
             initial_roles: None,
-            asides: Vec::new(),
             legend: Vec::new(),
             bug: None,
             highlights: Highlights::USUAL,
@@ -144,10 +132,9 @@ impl CompactDiagram {
         let kind = declared.map(|found| found.kind());
         let monitor = invariant.and_then(|name| scenario.monitor_index(name));
 
-        // A rendered step has no field for these, so they are collected during the replay.
+        // These depend on states that the trace does not keep, so they are collected during the replay.
         let mut observed = Vec::new();
         let mut pinned = Vec::new();
-        let (mut resets, mut expiries) = (Vec::new(), Vec::new());
         let mut take = |renderer: &mut Renderer<'_>, step: &AnyStep| {
             let monitor_state =
                 |renderer: &Renderer<'_>| renderer.state.watches.get(monitor?).cloned();
@@ -157,14 +144,6 @@ impl CompactDiagram {
             renderer.take(step)?;
 
             let number = renderer.steps.len();
-            if states::is_recovery(kind) && scenario.protocol.as_transitions().is_none() {
-                resets.extend(renderer.resets.iter().map(|timer| (number, timer.clone())));
-                if let AnyAct::Timeout(timer) = &step.act
-                    && !renderer.state.world.nodes[step.node.index()].has_set(timer)
-                {
-                    expiries.push(number);
-                }
-            }
             let new = states::pinned_fields(scenario, &renderer.state.world, step.node);
             for (name, value) in new.into_iter().filter(|field| old.contains(field)) {
                 let value = scenario.with_client_names(value);
@@ -176,10 +155,9 @@ impl CompactDiagram {
             Ok(())
         };
         let wording = Wording::Described { violated: invariant };
-        let (Rendering { mut trace, mut world, views }, run) =
+        let ((mut trace, mut world), run) =
             render_with(scenario, steps, invariant, wording, &mut take);
-        let continuation_panics =
-            continuation::append_continuation(scenario, &mut trace, &mut world, wording);
+        continuation::append_continuation(scenario, &mut trace, &mut world, wording);
 
         let needless_losses = declared.zip(run).map_or(Vec::new(), |(invariant, run)| {
             let (state, _) = SearchState::after_trace(scenario, steps);
@@ -205,27 +183,19 @@ impl CompactDiagram {
             Some(InvariantKind::Converges) => Vec::new(),
             _ => unchanged::unchanged_fields(scenario, &trace, &world, &states),
         };
-        let named = |(number, aside): &(usize, Aside)| match aside {
-            Aside::Remark(text) => (*number, Aside::Remark(scenario.with_node_names(text))),
-            Aside::Lost { .. } => (*number, aside.clone()),
-        };
+        name_remarks(scenario, &mut trace);
         CompactDiagram {
-            asides: views.asides.iter().map(named).collect(),
-            legend: legend(scenario, &views),
+            legend: legend(scenario, &trace),
             conflict,
-            continuation_panics,
             needless_losses,
             unchanged,
             kind,
             observed,
             pinned,
-            resets,
-            expiries,
             is_unstable,
             has_machines: scenario.is_model() && scenario.protocol.usage().has_machine(),
             states,
-            described: described_nodes(&trace, &views),
-            initial_roles: states::initial_roles(&trace, &views),
+            initial_roles: states::initial_roles(&trace),
             ..CompactDiagram::from_trace(trace)
         }
     }
@@ -234,16 +204,15 @@ impl CompactDiagram {
     #[inline]
     pub(crate) fn of_run(scenario: &AnyScenario, run: &Rerun, goal: &str) -> CompactDiagram {
         let wording = Wording::Described { violated: Some(goal) };
-        let run = RenderedRun::new(scenario, run, goal, COMPACT_STEPS, wording);
-        let excerpts = run.excerpts(scenario, wording);
+        let mut run = RenderedRun::new(scenario, run, goal, COMPACT_STEPS, wording);
+        let mut excerpts = run.excerpts(scenario, wording);
+        excerpts.iter_mut().chain([&mut run.trace]).for_each(|part| name_remarks(scenario, part));
         CompactDiagram {
-            resets: run.resets(&excerpts),
             excerpts,
             has_machines: scenario.is_model() && scenario.protocol.usage().has_machine(),
             open_requests: run.open_requests(scenario),
             states: states::final_states(scenario, &run.trace, &run.world, None, &[], false),
-            described: described_nodes(&run.trace, &run.views),
-            legend: legend(scenario, &run.views),
+            legend: legend(scenario, &run.trace),
             ..CompactDiagram::from_trace(run.trace)
         }
     }
@@ -302,30 +271,36 @@ impl CompactDiagram {
     }
 }
 
-/// Returns the nodes that have a view at any point of the trace.
+/// Replaces the ids in the remarks of handlers and monitors with names.
 #[inline]
-fn described_nodes(trace: &RenderedTrace, views: &NodeViews) -> Vec<usize> {
-    let later = trace.steps.iter().map(|step| step.node).zip(&views.after);
-    let all = views.initial.iter().enumerate().chain(later);
-    distinct(all.filter(|(_, view)| view.is_some()).map(|(node, _)| node))
+fn name_remarks(scenario: &AnyScenario, trace: &mut RenderedTrace) {
+    for aside in trace.steps.iter_mut().flat_map(|step| &mut step.asides) {
+        if let Aside::Remark(text) = aside {
+            *text = scenario.with_node_names(text);
+        }
+    }
+}
+
+/// Returns each view of a node during the trace, with the node.
+#[inline]
+fn views(trace: &RenderedTrace) -> impl Iterator<Item = (usize, &StateView)> {
+    let later = trace.steps.iter().map(|step| (step.node, &step.view));
+    let all = trace.initial_views.iter().enumerate().chain(later);
+    all.filter_map(|(node, view)| Some((node, view.as_deref()?)))
 }
 
 /// Returns the distinct explanations of all views, with the names of nodes.
 #[inline]
-fn legend(scenario: &AnyScenario, views: &NodeViews) -> Vec<String> {
+fn legend(scenario: &AnyScenario, trace: &RenderedTrace) -> Vec<String> {
     let mut legend = Vec::new();
-    for view in views.initial.iter().chain(&views.after).flatten() {
+    for (_, view) in views(trace) {
         view.explanations().iter().for_each(|text| push_unique(&mut legend, text));
     }
     legend.into_iter().map(|text| scenario.with_node_names(text)).collect()
 }
 
-/// Parses a printed value, with the names of nodes. Strings are the user's data, and stay as they are.
+/// Parses a printed value, with the names of nodes.
 #[inline]
 fn parse_with_names(trace: &RenderedTrace, value: &str) -> Shape {
-    let parts = split_at_quotes(value).enumerate();
-    let parts = parts.map(
-        |(index, part)| if index % 2 == 0 { trace.with_names(part) } else { part.to_string() },
-    );
-    Shape::parse(&Vec::from_iter(parts).join("\""))
+    trace.shape_with_names(&Shape::parse(value))
 }

@@ -5,12 +5,15 @@ use super::lanes::Lanes;
 use super::states::describe_states;
 use super::{CompactDiagram, PlantedBug, REASON_LINES};
 use crate::explain::folds::Fold;
+use crate::explain::label::StepLabel;
 use crate::explain::notation::abbreviate;
 use crate::explain::rendered::{Ending, RenderedStep, RenderedTrace, StepKind};
-use crate::explain::text::{Style, TextRow};
+use crate::explain::text_row::{Style, TextRow};
 use crate::protocol::asides::Aside;
 use crate::scenario::InvariantKind;
+use crate::util::columns;
 use crate::util::lists::SharedSort;
+use crate::util::scan::split_after;
 use crate::util::words::{escape_controls, pluralize};
 
 /// The numbers of rows up to which a trace is short, and from which it is long. The shorter a trace,
@@ -55,7 +58,6 @@ pub(super) fn to_text(diagram: &CompactDiagram, colour: bool) -> String {
     let excerpts = Vec::from_iter(diagram.excerpts.iter().map(|excerpt| {
         let trace = RenderedTrace { ending: trace.ending.clone(), ..excerpt.clone() };
         let part = CompactDiagram {
-            resets: diagram.resets.clone(),
             has_machines: diagram.has_machines,
             described: diagram.described.clone(),
             ..CompactDiagram::from_trace(trace)
@@ -66,9 +68,11 @@ pub(super) fn to_text(diagram: &CompactDiagram, colour: bool) -> String {
     let mut whole = trace.clone();
     whole.steps.extend(diagram.excerpts.iter().flat_map(|excerpt| excerpt.steps.clone()));
     let mut with_losses = whole.clone();
-    for (number, aside) in &diagram.asides {
-        if let Aside::Lost { to, message } = aside {
-            with_losses.steps.push(loss(&trace.steps[number - 1], *to, message));
+    for step in &whole.steps {
+        for aside in &step.asides {
+            if let Aside::Lost { to, message } = aside {
+                with_losses.steps.push(loss(step, *to, message));
+            }
         }
     }
     let margin = trace.number_of(trace.steps.len()).to_string().len() + 2;
@@ -114,7 +118,8 @@ impl Page<'_> {
             _ => None,
         };
         let buggy = self.diagram.bug.as_ref().and_then(|bug| bug.step);
-        let annotated = Vec::from_iter(self.diagram.asides.iter().map(|(number, _)| *number));
+        let annotated = trace.steps.iter().filter(|step| !step.asides.is_empty());
+        let annotated = Vec::from_iter(annotated.map(|step| step.number));
         let kept = [violating.as_slice(), buggy.as_slice(), needless, &annotated].concat();
         let folds = trace.folds(&kept);
         self.length = total - folds.iter().map(|fold| fold.last - fold.first).sum::<usize>();
@@ -232,7 +237,7 @@ impl Page<'_> {
         let trace = &self.diagram.trace;
         let is_idle = |step: &RenderedStep| {
             step.kind == StepKind::Timeout
-                && step.changes.is_empty()
+                && step.diffs.is_empty()
                 && step.sends.is_empty()
                 && step.events.is_empty()
         };
@@ -287,7 +292,7 @@ impl Page<'_> {
         if let Some(bug) = diagram.bug.as_ref().filter(|bug| bug.step == Some(step.number)) {
             self.bug("the bug takes effect here", bug.description);
         }
-        for (_, aside) in diagram.asides.iter().filter(|(number, _)| *number == step.number) {
+        for aside in &step.asides {
             let (row, phrase) = match aside {
                 Aside::Remark(text) => (self.lanes.lifelines(), (format!("★ {text}"), Style::Bold)),
                 Aside::Lost { to, message } => {
@@ -465,7 +470,7 @@ fn loss(step: &RenderedStep, to: usize, message: &str) -> RenderedStep {
     RenderedStep {
         node: to,
         kind: StepKind::Drop,
-        label: String::new(),
+        label_parts: StepLabel::default(),
         subject: message.to_string(),
         from: Some(step.node),
         sent_at: None,
@@ -495,33 +500,36 @@ fn phrases(action: &Phrase, effects: &[Effect], shown: &[bool]) -> Vec<Phrase> {
 /// between phrases if possible, or else after punctuation, or else at spaces.
 #[inline]
 fn flow(phrases: &[Phrase], width: usize) -> Vec<Vec<(usize, Phrase)>> {
-    let length = |text: &str| text.trim_end().chars().count();
+    let texts = Vec::from_iter(phrases.iter().map(|(text, _)| escape_controls(text) + " "));
+    let (mut pieces, mut styles) = (Vec::new(), Vec::new());
+    for (text, (_, style)) in texts.iter().zip(phrases) {
+        pieces.extend(fitting_pieces(text, &["; ", ", "], width.saturating_sub(INDENT)));
+        styles.resize(pieces.len(), *style);
+    }
+
+    let mut styles = styles.into_iter();
     let mut lines = Vec::new();
-    let mut line = Vec::new();
-    let mut column = 0;
-    for (text, style) in phrases {
-        let text = escape_controls(text) + " ";
-        let mut pieces = vec![text.as_str()];
-        for separator in ["; ", ", ", " ", ""] {
-            let mut smaller = Vec::new();
-            for piece in pieces {
-                if length(piece) + INDENT <= width {
-                    smaller.push(piece);
-                } else {
-                    smaller.extend(piece.split_inclusive(separator));
-                }
-            }
-            pieces = smaller;
-        }
-        for piece in pieces {
-            if length(piece) > 0 && column + length(piece) > width {
-                lines.push(std::mem::take(&mut line));
-                column = INDENT;
-            }
-            line.push((column, (piece.to_string(), *style)));
-            column += piece.chars().count();
+    for line in columns::lines_of(&pieces, [width, width.saturating_sub(INDENT)]) {
+        let mut column = if lines.is_empty() { 0 } else { INDENT };
+        let placed = line.into_iter().zip(&mut styles).map(|(piece, style)| {
+            let start = column;
+            column += columns::width(piece);
+            (start, (piece.to_string(), style))
+        });
+        lines.push(Vec::from_iter(placed));
+    }
+    lines
+}
+
+/// Splits `text` into pieces of at most `width` columns, at the first of `separators` that suffices.
+#[inline]
+fn fitting_pieces<'t>(text: &'t str, separators: &[&str], width: usize) -> Vec<&'t str> {
+    match separators {
+        _ if columns::width(text.trim_end()) <= width => vec![text],
+        [] => columns::pieces(text, width),
+        [first, rest @ ..] => {
+            let parts = split_after(text, first).into_iter();
+            parts.flat_map(|part| fitting_pieces(part, rest, width)).collect()
         }
     }
-    lines.push(line);
-    lines
 }

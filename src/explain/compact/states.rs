@@ -6,7 +6,6 @@ use super::unchanged::fields_of;
 use crate::explain::described::{NO_ROLE, Wording, view_shape};
 use crate::explain::notation::{Notation, name_of, push_unique};
 use crate::explain::rendered::{Ending, RenderedStep, RenderedTrace, StepKind};
-use crate::explain::renderer::NodeViews;
 use crate::explain::step_words::at_node;
 use crate::protocol::node::try_user_code;
 use crate::protocol::{NodeId, Protocol, StateView};
@@ -74,7 +73,7 @@ pub(super) fn final_states(
     let read_roles = Vec::from_iter((0..world.nodes.len()).filter(|at| is_read(*at)).map(role));
     let explains = |node: usize| {
         let changes = |step: &RenderedStep| {
-            (in_conflict || !step.changes.is_empty())
+            (in_conflict || !step.diffs.is_empty())
                 && !matches!(step.kind, StepKind::Start | StepKind::Tick)
         };
         kind == Some(InvariantKind::History)
@@ -140,9 +139,9 @@ pub(super) fn pinned_fields(
 /// Lists the initial roles, unless all are the same: `n1 Head; n2 & n3 Middle`. No row names a role
 /// that does not change.
 #[inline]
-pub(super) fn initial_roles(trace: &RenderedTrace, views: &NodeViews) -> Option<String> {
+pub(super) fn initial_roles(trace: &RenderedTrace) -> Option<String> {
     let mut roles: Vec<(&str, Vec<&str>)> = Vec::new();
-    for (name, view) in trace.nodes.iter().zip(&views.initial) {
+    for (name, view) in trace.nodes.iter().zip(&trace.initial_views) {
         let Some(role) = view.as_deref().and_then(StateView::role_name) else { continue };
         match roles.iter_mut().find(|(known, _)| *known == role) {
             Some((_, names)) => names.push(name),

@@ -1,11 +1,11 @@
 //! The fields that long final states leave out, because no step has changed them.
 
 use super::states::{FinalState, pinned_fields};
+use crate::explain::change::Part;
 use crate::explain::notation::push_unique;
 use crate::explain::rendered::{Ending, RenderedTrace, StepKind};
 use crate::protocol::NodeId;
 use crate::system::untyped::{AnyScenario, AnyWorld};
-use crate::util::changes::{WHOLE_STATE, split_change};
 use crate::util::shape::{Shape, as_newtype};
 
 /// The length of all distinct final states above which they are long.
@@ -29,11 +29,11 @@ pub(super) fn unchanged_fields(
 
     let steps = trace.steps.iter().filter(|step| step.kind != StepKind::Start);
     let mut mentions = vec![reason.clone()];
-    for change in steps.flat_map(|step| &step.changes) {
-        match split_change(change) {
-            Some((WHOLE_STATE, _)) | None => return Vec::new(),
-            Some((path, _)) => push_unique(&mut mentions, path.to_string()),
+    for change in steps.flat_map(|step| &step.diffs) {
+        if change.part == Part::State {
+            return Vec::new();
         }
+        push_unique(&mut mentions, change.path.clone());
     }
     for node in states {
         let pinned = pinned_fields(scenario, world, NodeId::at(node.node));

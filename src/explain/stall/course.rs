@@ -27,8 +27,6 @@ pub(super) struct Course {
     pub(super) completions: Vec<usize>,
     /// The requests that are open at the end, the oldest first.
     pub(super) open: Vec<OpenRequest>,
-    /// The steps that set a running timer again, with that timer.
-    pub(super) resets: Vec<(usize, Value)>,
 }
 
 /// A request without an answer. If the scenario does not recognize answers, it is one after which its
@@ -63,19 +61,12 @@ impl Course {
         let mut sent: BTreeMap<ClientId, u32> = BTreeMap::new();
 
         for (index, step) in steps.iter().enumerate().skip(initial_step_count(steps)) {
-            let timers = replay.state.world.nodes[step.node.index()].timers.clone();
             let is_observed = !replay.take().goals.is_empty();
             let LongReplay { state, out, .. } = &replay;
             let holds = |goal| state.reaches(&watched, goal) == Ok(true);
             if is_observed || watched.goals.iter().any(holds) {
                 course.progress = Some(index);
             }
-
-            let resets = timers.into_iter().map(|(timer, _)| timer).filter(|timer| {
-                out.timers.iter().any(|(set, _)| set == timer)
-                    && !matches!(&step.act, AnyAct::Timeout(fired) if fired == timer)
-            });
-            course.resets.extend(resets.map(|timer| (index, timer)));
 
             if let AnyAct::Input { client, input } = &step.act {
                 let earlier = open.remove(client).filter(|_| has_answers);

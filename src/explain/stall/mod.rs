@@ -14,8 +14,9 @@ use std::fmt::{self, Debug, Write};
 
 use crate::explain::described::Wording;
 use crate::explain::itf::itf;
+use crate::explain::label::{START, value_with_names};
 use crate::explain::rendered::{Ending, RenderedTrace};
-use crate::explain::renderer::{NodeViews, Rendering, START, render_from, value_with_names};
+use crate::explain::renderer::{TraceAndState, render_from};
 use crate::explain::stall::course::Course;
 use crate::explain::stall::landmarks::{Landmark, excerpts, landmarks, onset};
 use crate::explain::stall::replay::LongReplay;
@@ -45,21 +46,20 @@ pub(super) fn render_run(
     run: &Rerun,
     goal: &str,
     wording: Wording<'_>,
-) -> Rendering {
-    let RenderedRun { mut trace, world, views, earlier, .. } =
+) -> RenderedTrace {
+    let RenderedRun { mut trace, earlier, .. } =
         RenderedRun::new(scenario, run, goal, SHOWN_STEPS, wording);
     let remarks = earlier
         .iter()
         .map(|Landmark { after, remark, .. }| (0, format!("before step {}, {remark}", after + 1)));
     trace.remarks.splice(..0, remarks);
-    Rendering { trace, world, views }
+    trace
 }
 
 /// The end of a run, and what is needed to render more of it.
 pub(super) struct RenderedRun {
     pub(super) trace: RenderedTrace,
     pub(super) world: AnyWorld,
-    pub(super) views: NodeViews,
     steps: Vec<AnyStep>,
     /// The landmarks before the steps of `trace`.
     earlier: Vec<Landmark>,
@@ -77,9 +77,9 @@ impl RenderedRun {
         wording: Wording<'_>,
     ) -> Self {
         let (outcome, journal) = run.record(scenario, goal);
-        let Rendering { mut trace, world, views } =
+        let (mut trace, world) =
             render_end(scenario, run, (&journal.steps, shown), outcome.failure, wording);
-        let stalls = matches!(trace.ending, Ending::Stalls { .. }) && !trace.runs_programs();
+        let stalls = matches!(trace.ending, Ending::Stalls { .. }) && !trace.runs_programs;
         let course = stalls.then(|| Course::of(scenario, &run.plan, &journal));
 
         let mut earlier = Vec::new();
@@ -89,7 +89,7 @@ impl RenderedRun {
                 None => earlier.push(landmark),
             }
         }
-        RenderedRun { trace, world, views, steps: journal.steps, earlier, course }
+        RenderedRun { trace, world, steps: journal.steps, earlier, course }
     }
 
     /// Renders the earlier parts of the run that may explain its stall.
@@ -103,18 +103,6 @@ impl RenderedRun {
         let first = onset(course).unwrap_or(initial_step_count(&self.steps));
         let unusual = unusual_steps(scenario, &self.steps, first, course.open.first());
         excerpts(scenario, (&self.steps, self.trace.left_out), &self.earlier, &unusual, wording)
-    }
-
-    /// Returns the timers that are reset in `excerpts` and at the end, with the steps' numbers in the run.
-    #[inline]
-    pub(super) fn resets(&self, excerpts: &[RenderedTrace]) -> Vec<(usize, String)> {
-        let is_shown = |index: &usize| {
-            let mut parts = excerpts.iter().chain([&self.trace]);
-            parts.any(|part| (part.left_out..part.left_out + part.steps.len()).contains(index))
-        };
-        let resets = self.course.iter().flat_map(|course| &course.resets);
-        let shown = resets.filter(|(index, _)| is_shown(index));
-        shown.map(|(index, timer)| (index + 1, simplified_debug(timer))).collect()
     }
 
     /// Describes the requests that are open at the end.
@@ -136,14 +124,14 @@ fn render_end(
     (steps, shown): (&[AnyStep], usize),
     violation: Option<Failure>,
     wording: Wording<'_>,
-) -> Rendering {
+) -> TraceAndState {
     let (before, last) = split_shown(steps, shown);
     let unwatched = &without_monitors(scenario);
     let state = state_after(unwatched, steps, before.len());
-    let Rendering { mut trace, world, views } = render_from(unwatched, state, last, wording);
+    let (mut trace, world) = render_from(unwatched, state, last, wording);
     trace.left_out = before.len();
     let Some(failure) = violation else {
-        return Rendering { trace, world, views };
+        return (trace, world);
     };
     let (reason, invariant) = (failure.describe(scenario), failure.invariant);
     let description = scenario.description_of(&invariant).unwrap_or_default().to_string();
@@ -160,7 +148,7 @@ fn render_end(
     } else {
         Ending::Breaks { step: trace.steps.len(), invariant, sentence: description, reason }
     };
-    Rendering { trace, world, views }
+    (trace, world)
 }
 
 /// Describes a plan with the names of the nodes, and without the settings that the scenario ignores.
@@ -215,7 +203,7 @@ fn describe_node(
         (true, true) => "with no timer set".to_string(),
         (true, false) => format!("with the timers [{}]", timers.join(", ")),
     };
-    let state = wording.state(scenario, me.index(), node).folded(MAX_STATE_LEN);
+    let state = wording.state(scenario, me.index(), node).folded(MAX_STATE_LEN).to_string();
     format!("{}, {status}: {}", scenario.node_name(me), value_with_names(scenario, &state))
 }
 

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::requests::{Role, roles};
 use super::words::{is_value, values, words};
 use super::{Row, RowKind};
-use crate::util::shape::folded;
+use crate::util::columns::{self, folded, width};
 
 /// The bonus for the last rows on the causal chain to the violation, and their number.
 const CAUSE: i32 = 100;
@@ -300,17 +300,17 @@ fn count<K: Ord>(keys: impl Iterator<Item = K>) -> BTreeMap<K, usize> {
 /// Shortens the text of a row to its start and the part around its clue. Faults keep both ends.
 fn shorten(Row { kind, text, .. }: &Row, clue: Option<usize>) -> String {
     let is_fault = matches!(kind, RowKind::Crash | RowKind::Restart | RowKind::Fault);
-    let length = text.chars().count();
+    let length = width(text);
     if is_fault && length > 2 * FAULT_END {
-        return folded(text, FAULT_END) + &String::from_iter(text.chars().skip(length - FAULT_END));
+        return folded(text, FAULT_END) + columns::split_at(text, length - FAULT_END).1;
     }
     if is_fault || length <= WIDTH {
         return text.clone();
     }
-    match clue.map(|offset| text[..offset].chars().count()) {
+    match clue.map(|offset| width(&text[..offset])) {
         Some(position) if position + CONTEXT > WIDTH => {
-            let around: String = text.chars().skip(position - CONTEXT).collect();
-            folded(text, WIDTH - 2 * CONTEXT) + &folded(&around, 2 * CONTEXT)
+            let (_, around) = columns::split_at(text, position - CONTEXT);
+            folded(text, WIDTH - 2 * CONTEXT) + &folded(around, 2 * CONTEXT)
         }
         _ => folded(text, WIDTH),
     }

@@ -4,7 +4,7 @@ use super::text::seconds;
 use super::{Row, RowKind, Timeline};
 use crate::explain::canvas::{Anchor, Canvas, Point, chars_in, escaped, width_of};
 use crate::explain::rendered::{RenderedTrace, StepKind};
-use crate::explain::text::wrap;
+use crate::util::columns::wrap;
 
 const FONT_SIZE: f64 = 15.0;
 const LINE_HEIGHT: f64 = 24.0;

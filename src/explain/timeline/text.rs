@@ -4,6 +4,7 @@ use std::fmt;
 
 use super::{Row, RowKind, Timeline};
 use crate::protocol::{NodeId, Span};
+use crate::util::columns::{self, left_aligned};
 use crate::util::lists::SharedSort;
 use crate::util::words::{escape_controls, pluralize};
 
@@ -52,8 +53,8 @@ impl Timeline {
     /// Returns the rows as a space-time diagram in text, with the title and the ending.
     pub fn to_diagram(&self) -> String {
         let names = &self.frame.nodes;
-        let pitch = names.iter().map(|name| name.chars().count() + 1).fold(MIN_PITCH, usize::max);
-        let heading: String = names.iter().map(|name| format!("{name:pitch$}")).collect();
+        let pitch = names.iter().map(|name| columns::width(&name) + 1).fold(MIN_PITCH, usize::max);
+        let heading: String = names.iter().map(|name| left_aligned(name, pitch)).collect();
         let mut lifelines = Vec::from_iter(format!("{:pitch$}", '│').repeat(names.len()).chars());
         let draw = |row: &Row| {
             let mut cells = lifelines.clone();
@@ -91,11 +92,12 @@ impl Timeline {
 
     /// Lists the rows, with `places` in the column for their nodes.
     fn table(&self, heading: &str, places: Vec<String>) -> String {
-        let width = places.iter().map(|place| place.chars().count()).max().unwrap_or(0);
+        let width = places.iter().map(|place| columns::width(&place)).max().unwrap_or(0);
         let mut lines = vec![format!(" step     time  {heading}")];
         for (row, place) in self.rows.iter().zip(places) {
             let time = row.time.map(seconds).unwrap_or_default();
-            lines.push(format!("{:>5} {time:>8}  {place:width$}  {}", row.step, row.caption()));
+            let place = left_aligned(&place, width);
+            lines.push(format!("{:>5} {time:>8}  {place}  {}", row.step, row.caption()));
         }
         lines.extend(self.footnotes());
         lines.join("\n")

@@ -58,11 +58,12 @@ function inWords(text) {
   return whole.length <= 70 ? whole : name + (epoch ? `(${epoch.name} ${epoch.text})` : '');
 }
 function changeInWords([key, text]) {
-  const how = withoutTypes(text), [, removed, added] = /^(?:− (.*?))?(?:(?:^| )\+ (.*))?$/s.exec(how) ?? [], field = plain(key || 'its state');
+  const how = withoutTypes(text), field = plain(key || 'its state');
+  const [rest, added] = /^[−+] /.test(how) ? splitOutside(how, /(?:^| )\+ /) : [], removed = rest?.slice('− '.length);
   if (how.includes('…')) return `changes ${field}`;
   if (added) return `adds ${latest(added, 60)} to ${field}`;
   if (removed) return `removes ${latest(removed, 60)} from ${field}`;
-  const value = how.split(' → ').at(-1);
+  const value = versions(how).at(-1);
   return /^(None|\[\]|\{\})$/.test(value) ? `clears ${field}` : `sets ${field} to ${latest(value, 60)}`;
 }
 const listed = parts => parts.length < 3 ? parts.join(' and ') : `${parts.slice(0, -1).join(', ')}, and ${parts.at(-1)}`;

@@ -15,7 +15,12 @@ function described(step, width) {
 const isIdle = step => step.kind === 'deliver' && !step.changes.length && !step.sends.length && !step.events.length;
 
 // `voted_for: None → Some(n0)`: what changed, and how.
-const change = line => /^([^:]*): (.*)$/s.exec(line)?.slice(1) ?? ['', line];
+function change(line) {
+  const [key, ...how] = splitOutside(line, /: /);
+  return how.length ? [key, how.join(': ')] : ['', line];
+}
+// Returns the old and the new value of a change, or else the change itself.
+const versions = how => splitOutside(how, / → /);
 // Returns the changes to the fields of a node's state, as opposed to its timers and its clock.
 const fieldChanges = step => step.kind === 'tick' ? [] : step.changes.map(change)
   .filter(([key]) => key !== 'timers').map(([key, how]) => [key === 'state.timers' ? 'timers' : key, how]);
@@ -40,7 +45,7 @@ function gist(step, before, after) {
   }
   if (after.custom.is_description) {
     const values = (step.kind === 'tick' ? step.changes.map(change) : fieldChanges(step)).filter(([key]) => key !== after.epoch?.name);
-    const [first, second] = [...step.events.map(plain), ...values.map(([key, how]) => `${key}: ${short(how.split(' → ').at(-1), 30)}`)];
+    const [first, second] = [...step.events.map(plain), ...values.map(([key, how]) => `${key}: ${short(versions(how).at(-1), 30)}`)];
     return esc(second && first.length + second.length < 32 ? `${first}; ${second}` : first ?? '');
   }
   if (step.events.length) {
@@ -48,12 +53,12 @@ function gist(step, before, after) {
     return esc(text.length < 28 ? text : parse(text).name);
   }
   const changed = fieldChanges(step).find(([key]) => /^(state\.clock|\w+)$/.test(key) && after.epoch?.name !== key);
-  return changed ? esc(`${changed[0]}: ${short(changed[1].split(' → ').at(-1), 20)}`) : '';
+  return changed ? esc(`${changed[0]}: ${short(versions(changed[1]).at(-1), 20)}`) : '';
 }
 // Summarizes what a restart has changed in the node's state.
 function forgotten(step) {
   const changes = fieldChanges(step);
-  const shown = changes.slice(0, 2).map(([key, how]) => (key && key + ': ') + plain(how).split(' → ').map(it => short(it, 20)).join(' → '));
+  const shown = changes.slice(0, 2).map(([key, how]) => (key && key + ': ') + versions(how).map(it => short(it, 20)).join(' → '));
   return esc(shown.join('; ') + (changes.length > 2 ? ` (+${changes.length - 2})` : ''));
 }
 // Lists the effects of a step. `format` turns a message or an event into HTML.

@@ -1,7 +1,14 @@
 // Parses and formats values, as the protocol prints them.
 
 const $ = id => document.getElementById(id);
-const esc = text => String(text).replace(/[&<>"]/g, c => `&#${c.charCodeAt()};`);
+// A string or a character. A long string is cut off by an ellipsis.
+const STRING = /"(?:[^"\\]|\\.)*(?:"|\\?…$)|'(?:[^'\\]|\\.)'/.source;
+// Like `replace` with a global pattern, but leaves strings alone.
+const replaceOutside = (text, pattern, replacement) => text.replace(new RegExp(`(${STRING})|${pattern.source}`, 'g'), (all, string, ...parts) => string ?? replacement(all, ...parts));
+// Like `split`, but not within strings. `Debug` escapes the null character.
+const splitOutside = (text, pattern) => replaceOutside(text, pattern, () => '\0').split('\0');
+// HTML would collapse the spaces in a string.
+const esc = text => String(text).replace(new RegExp(STRING, 'g'), string => string.replace(/ (?= )/g, '\u00a0')).replace(/[&<>"]/g, c => `&#${c.charCodeAt()};`);
 // Sets the content of an element, but keeps the elements in it, which may have the focus or be under the pointer.
 function patch(element, html) {
   const update = (old, next) => {
@@ -20,7 +27,6 @@ function patch(element, html) {
   update(element, Object.assign(document.createElement('template'), { innerHTML: html }).content);
 }
 
-const STRING = /"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)'/.source;
 const TOKEN = new RegExp(`${STRING}|\\w+|.`, 'gs'), OPENS = /^[([{]$/, CLOSES = /^[)\]}]$/;
 
 // Splits a text into tokens and bracketed groups. Each item of a group is again such a list.
@@ -77,9 +83,9 @@ function parse(text) {
 const isTransitionSystem = () => view.nodes[0] === '';
 // Nodes print themselves as n0, n1, …, but real programs use their host names.
 const nodeName = (id, i) => !view.runs_programs && view.nodes[i] || id;
-const plain = text => String(text).replace(new RegExp(`${STRING}|\\bn(\\d+)\\b`, 'g'), nodeName);
+const plain = text => replaceOutside(String(text), /\bn(\d+)\b/, nodeName);
 // Reasons already use node names, except inside vector clocks.
-const named = reason => reason.replace(/(?<=:)n(\d+)\b|\bn(\d+)(?=:\w)/g, (all, i, k) => nodeName(all, i ?? k));
+const named = reason => replaceOutside(reason, /(?<=:)n(\d+)\b|\bn(\d+)(?=:\w)/, (all, i, k) => nodeName(all, i ?? k));
 // Named fields that are empty can be hidden. Zero does not count as empty.
 const isMissing = (key, value) => key && /^(None|\[\]|\{\})$/.test(value);
 
@@ -94,10 +100,10 @@ function latest(value, width) {
   return group.open + [...items.length ? [items[0].startsWith('…') ? 'earlier ones' : `${items.length} more`] : [], ...kept].join(', ') + group.close;
 }
 
-// A ballot is a round and a node, `2.n1`; of anything larger only the number counts.
+// A ballot is a round and a node, `2.n1`; of anything larger only the number counts. A badge cannot stand for a string.
 function epochOf(value) {
   const number = value?.match(/(?<![\w.])\d+/)?.[0];
-  if (number === undefined) return;
+  if (number === undefined || new RegExp(STRING).test(value)) return;
   const node = +number && /^\d+\.n(\d+)$/.exec(value)?.[1];
   return { text: node ? plain(value) : number, hue: node ? 3 * number + +node : +number };
 }
@@ -122,7 +128,8 @@ function brief(text) {
   return { epoch, text: plain(rest.length ? `${name} { ${rest.map(field => field.join(': ')).join(', ')} }` : name) };
 }
 // Removes `Some`, and names the term of a log's entry.
-const withoutTypes = text => text.replace(/\bSome\(([^()]*)\)/g, '$1').replace(/\(([A-Z]\w*)\((\d+)\), /g, (_, name, number) => `(${name.toLowerCase()} ${number}, `);
+const withoutTypes = text => replaceOutside(replaceOutside(text, new RegExp(`\\bSome\\((${STRING}|[^()"]*)\\)`), (_, value) => value),
+  /\(([A-Z]\w*)\((\d+)\), /, (_, name, number) => `(${name.toLowerCase()} ${number}, `);
 // Shortens a message of a protocol that has views. Its collections are its payload, so other fields give way first.
 function withPayload(text, width) {
   const { name, fields } = parse(text), isPayload = ([, value]) => /^[[{]./.test(value) && value.length > 2;

@@ -9,6 +9,7 @@ use std::sync::{Arc, OnceLock};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::protocol::adapters::usage::AdapterUse;
+use crate::util::scan::{outermost, tokens};
 
 /// Gives `Eq`, `Ord` and `Hash` to a type that lacks them, by comparing a string *key* that covers
 /// all its relevant state. It dereferences to the value.
@@ -145,7 +146,8 @@ fn remove_field(text: &str, field: &str) -> String {
                 }
             }
             None => {
-                let (next, after) = rest.split_at(token_len(rest));
+                let (next, after) =
+                    rest.split_at(tokens(rest).next().map_or(0, |(_, it)| it.len()));
                 result.push_str(next);
                 rest = after;
             }
@@ -156,44 +158,8 @@ fn remove_field(text: &str, field: &str) -> String {
 
 /// Returns the end of the first value in `text`: the first comma or closing bracket outside it.
 fn value_end(text: &str) -> usize {
-    let mut depth = 0;
-    let mut offset = 0;
-    while offset < text.len() {
-        match text.as_bytes()[offset] {
-            b'(' | b'[' | b'{' => depth += 1,
-            b',' | b')' | b']' | b'}' if depth == 0 => {
-                return offset - usize::from(text[..offset].ends_with(' '));
-            }
-            b')' | b']' | b'}' => depth -= 1,
-            _ => {}
-        }
-        offset += token_len(&text[offset..]);
-    }
-    text.len()
-}
-
-/// Returns the length of the first token: a quoted string or character, or else one character.
-fn token_len(text: &str) -> usize {
-    let mut chars = text.char_indices();
-    let Some((_, first)) = chars.next() else { return 0 };
-    if first == '"' || first == '\'' {
-        let mut escaped = false;
-        for (offset, ch) in chars {
-            match ch {
-                _ if escaped => escaped = false,
-                '\\' => escaped = true,
-                _ if ch != first => {}
-                // A lone apostrophe does not start a quotation.
-                _ if first == '\'' && !is_character(&text[1..offset]) => break,
-                _ => return offset + 1,
-            }
-        }
-    }
-    first.len_utf8()
-}
-
-fn is_character(text: &str) -> bool {
-    text.starts_with('\\') || text.chars().count() == 1
+    let end = outermost(text).find(|(_, token)| [",", ")", "]", "}"].contains(token));
+    end.map_or(text.len(), |(end, _)| end - usize::from(text[..end].ends_with(' ')))
 }
 
 const KEY_ONLY: &str = "of a value that was read from a file, only its key is known: \

@@ -19,6 +19,7 @@ use crate::protocol::transitions::storage::StateStorage;
 use crate::protocol::transitions::{ActionsTaken, Enabled, LoopAdvice};
 use crate::protocol::{Fairness, Transitions};
 use crate::util::lists::SharedSort;
+use crate::util::scan::tokens;
 
 /// A `stateright::Model` with the traits that Stateright needs to check it and print a path.
 pub trait StaterightModel:
@@ -142,22 +143,11 @@ fn with_sorted_sets(text: &str) -> String {
     let mut sorted = String::new();
     // For each open bracket, the offset in `sorted` of each of its items.
     let mut open: Vec<Vec<usize>> = Vec::new();
-    let (mut is_quoted, mut is_escaped) = (false, false);
-    for ch in text.chars() {
-        // A string may have any brackets.
-        let was_quoted = is_quoted;
-        let is_char = !is_quoted && sorted.ends_with('\'');
-        is_quoted ^= ch == '"' && !is_escaped && !is_char;
-        is_escaped = ch == '\\' && !is_escaped;
-        if was_quoted {
-            sorted.push(ch);
-            continue;
-        }
-
+    for (_, token) in tokens(text) {
         // The braces of a struct have spaces inside.
-        if matches!(ch, ')' | ']' | '}')
+        if matches!(token, ")" | "]" | "}")
             && let Some(starts) = open.pop()
-            && ch == '}'
+            && token == "}"
             && !sorted.ends_with(' ')
         {
             let ends = starts[1..].iter().map(|next| next - ", ".len()).chain([sorted.len()]);
@@ -168,8 +158,8 @@ fn with_sorted_sets(text: &str) -> String {
             sorted.replace_range(starts[0].., &items);
         }
 
-        sorted.push(ch);
-        if matches!(ch, '(' | '[' | '{') {
+        sorted += token;
+        if matches!(token, "(" | "[" | "{") {
             open.push(vec![sorted.len()]);
         } else if let Some(starts) = open.last_mut().filter(|_| sorted.ends_with(", ")) {
             starts.push(sorted.len());

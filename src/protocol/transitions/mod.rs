@@ -22,7 +22,7 @@ use crate::protocol::{
     Data, Fairness, Node, NodeId, Nothing, Outbox, Protocol, Shared, Span, StateExpander,
     StateView, World,
 };
-use crate::util::shape::unquoted;
+use crate::util::scan::unquoted;
 
 /// Returns a remark on a loop, given the `Debug` output of its first state and of its actions.
 pub type LoopAdvice = fn(&str, &[String]) -> Option<String>;

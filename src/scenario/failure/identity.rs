@@ -4,7 +4,7 @@ use crate::protocol::panic_site::Site;
 use crate::protocol::{NodeId, Protocol};
 use crate::scenario::Scenario;
 use crate::scenario::failure::Failure;
-use crate::util::shape::split_at_quotes;
+use crate::util::scan::{is_literal, tokens};
 
 /// Where a monitor of linearizability starts to list the possible answers.
 const POSSIBLE_ANSWERS: &str = " cannot be placed: ";
@@ -107,8 +107,12 @@ fn without_values(reason: &str, names: &[String]) -> String {
 /// Removes the quoted strings, except those that follow a colon, as the message of an error does.
 fn without_strings(reason: &str) -> String {
     let mut text = String::new();
-    for (index, part) in split_at_quotes(reason).enumerate() {
-        text += if index % 2 == 0 || text.ends_with(": ") { part } else { "0" };
+    for (_, token) in tokens(reason) {
+        text += match token.strip_prefix('"') {
+            Some(_) if is_literal(token) && !text.ends_with(": ") => "0",
+            Some(quoted) => quoted.strip_suffix('"').unwrap_or(quoted),
+            None => token,
+        };
     }
     text
 }

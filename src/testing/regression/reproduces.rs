@@ -1,6 +1,6 @@
 //! Judges whether regression files still fail as recorded.
 
-use crate::explain::renderer::{describe_refusal, describe_step};
+use crate::explain::label::{describe_refusal, describe_step};
 use crate::system::Replayed;
 use crate::system::untyped::AnyScenario;
 use crate::testing::regression::folder::{Objection, SavedFile};

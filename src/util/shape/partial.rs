@@ -1,7 +1,7 @@
 //! Parses only the parts of a long value that are needed. A trace would otherwise parse a whole state for
 //! each of its steps.
 
-use super::{Items, MAX_DEPTH, Scanner, Shape, TextRange};
+use super::{Items, MAX_DEPTH, Parser, Shape, TextRange};
 
 /// The length from which parts of a value are skipped. A shorter value may be shown whole.
 const LONG: usize = 256;
@@ -12,16 +12,16 @@ impl Shape {
     /// Returns what [`parse_simplified`](Shape::parse_simplified) and then
     /// [`abridged`](Shape::abridged) would.
     pub(crate) fn parse_abridged(text: &str, max: usize) -> Shape {
-        let Some(scanner) = Scanner::new(text.trim()) else { return Shape::parse(text) };
-        scanner.parse_last(scanner.whole(), max, 0).simplified().abridged(max)
+        let Some(parser) = Parser::new(text.trim()) else { return Shape::parse(text) };
+        parser.parse_last(parser.whole(), max, 0).simplified().abridged(max)
     }
 
     /// Parses two versions of a value, if both are long. The results have the same differences as those
     /// of [`parse_simplified`](Shape::parse_simplified), but lack most of what they have in common.
     pub(crate) fn parse_differences(old: &str, new: &str) -> Option<[Shape; 2]> {
-        let scan = |text| (str::len(text) >= LONG).then(|| Scanner::new(str::trim(text))).flatten();
+        let scan = |text| (str::len(text) >= LONG).then(|| Parser::new(str::trim(text))).flatten();
         let (old, new) = (scan(old)?, scan(new)?);
-        let parse = |own: &Scanner<'_>, other: &Scanner<'_>| {
+        let parse = |own: &Parser<'_>, other: &Parser<'_>| {
             own.parse_beside(own.whole(), (other, other.whole()), 0).simplified()
         };
         Some([parse(&old, &new), parse(&new, &old)])
@@ -38,7 +38,7 @@ impl Items<'_> {
     }
 }
 
-impl<'a> Scanner<'a> {
+impl<'a> Parser<'a> {
     fn long_items(&self, part: TextRange, depth: usize) -> Option<Items<'a>> {
         (self.text(part).len() >= LONG && depth < MAX_DEPTH).then(|| self.items(part)).flatten()
     }
@@ -60,7 +60,7 @@ impl<'a> Scanner<'a> {
     fn parse_beside(
         &self,
         part: TextRange,
-        other: (&Scanner<'_>, TextRange),
+        other: (&Parser<'_>, TextRange),
         depth: usize,
     ) -> Shape {
         let (other, other_part) = other;
@@ -96,9 +96,9 @@ impl<'a> Scanner<'a> {
     }
 
     /// Returns whether a change describes two values by their items, and never shows them whole.
-    fn is_like(&self, own: &Items<'_>, other: &Scanner<'_>, theirs: &Items<'_>) -> bool {
-        let keys = |scanner: &Scanner<'_>, items: &Items<'_>| {
-            let key = |part: &TextRange| Some(scanner.text(scanner.pair(*part)?.0).to_string());
+    fn is_like(&self, own: &Items<'_>, other: &Parser<'_>, theirs: &Items<'_>) -> bool {
+        let keys = |parser: &Parser<'_>, items: &Items<'_>| {
+            let key = |part: &TextRange| Some(parser.text(parser.pair(*part)?.0).to_string());
             Vec::from_iter(items.parts.iter().map(key))
         };
         let is_newtype = own.bracket == b'(' && (own.parts.len(), theirs.parts.len()) == (1, 1);
@@ -113,7 +113,7 @@ impl<'a> Scanner<'a> {
         &self,
         inner: TextRange,
         entry: TextRange,
-        other: &Scanner<'_>,
+        other: &Parser<'_>,
         other_entry: TextRange,
     ) -> Option<TextRange> {
         let ((key, value), (other_key, other_value)) =

@@ -2,6 +2,7 @@
 //! variant of the node's state.
 
 use splitbrain::explore::coverage::{Arm, Category, Coverage, KindCount};
+use splitbrain::internal::columns::{folded, left_aligned, right_aligned, width};
 use splitbrain::report::ExploreReport;
 
 use super::nodes;
@@ -63,7 +64,7 @@ impl Column {
 
     fn width(&self) -> usize {
         let cells = self.cells.iter().chain([&self.title.0, &self.title.1]);
-        GAP + cells.map(|cell| cell.chars().count()).max().unwrap_or(0)
+        GAP + cells.map(|cell| width(&cell)).max().unwrap_or(0)
     }
 }
 
@@ -86,17 +87,18 @@ fn table(page: &mut Page, coverage: &Coverage, names: &[&str]) {
         Column::new("idle", kinds, idle),
     ];
     let labels: Vec<String> = kinds.iter().map(label).collect();
-    let max_width = labels.iter().map(|label| label.chars().count()).max().unwrap_or(0);
+    let max_width = labels.iter().map(|label| width(&label)).max().unwrap_or(0);
     let at: Vec<String> = kinds.iter().map(|kind| nodes(&kind.nodes, names)).collect();
-    let last = GAP + at.iter().map(|at| at.chars().count()).max().unwrap_or(0);
+    let last = GAP + at.iter().map(|at| width(&at)).max().unwrap_or(0);
     let numbers = by_variant.iter().chain(&rest).map(Column::width).sum::<usize>();
     // Variants are columns if they fit. Otherwise they are listed below each row.
     let fits = INDENT + max_width + numbers + last <= WIDTH;
     let shown: Vec<&Column> = by_variant.iter().filter(|_| fits).chain(&rest).collect();
     let line = |label: &str, cell: &dyn Fn(&Column) -> String, at: &str| {
-        let numbers = shown.iter().map(|column| format!("{:>1$}", cell(column), column.width()));
+        let numbers = shown.iter().map(|column| right_aligned(&cell(column), column.width()));
         let numbers: String = numbers.collect();
-        format!("{:INDENT$}{label:<max_width$}{numbers}{:GAP$}{at}", "", "").trim_end().to_string()
+        let label = left_aligned(label, max_width);
+        format!("{:INDENT$}{label}{numbers}{:GAP$}{at}", "", "").trim_end().to_string()
     };
     if shown.iter().any(|column| !column.title.0.is_empty()) {
         page.line(&line("", &|column| column.title.0.clone(), ""));
@@ -171,9 +173,5 @@ fn goals(coverage: &Coverage) -> Vec<String> {
 }
 
 fn truncate(text: &str) -> String {
-    if text.chars().count() > MAX_NAME_LEN {
-        format!("{}…", text.chars().take(MAX_NAME_LEN - 1).collect::<String>())
-    } else {
-        text.to_string()
-    }
+    folded(text, MAX_NAME_LEN)
 }

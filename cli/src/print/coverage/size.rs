@@ -6,6 +6,7 @@ use splitbrain::explore::ObsoleteMessages;
 use splitbrain::explore::coverage::{
     BoundHint, BoundTarget, Category, Coverage, NodeStates, Part, ValueSummary,
 };
+use splitbrain::internal::columns::{left_aligned, width};
 use splitbrain::report::ExploreReport;
 
 use super::nodes;
@@ -71,7 +72,7 @@ fn print_group(page: &mut Page, group: &[&NodeStates], names: &[&str]) {
     );
     let each = if all.len() > 1 { ", each" } else { "" };
     let label = format!("{}{each}", nodes(&all, names));
-    page.row_with_width(LABEL_WIDTH.max(label.chars().count() + 1), &label, &slots);
+    page.row_with_width(LABEL_WIDTH.max(width(&label) + 1), &label, &slots);
     parts(page, "  state", locals, "local state", "local states");
     parts(page, "  messages", mailboxes, "mailbox", "mailboxes");
 }
@@ -94,14 +95,14 @@ fn parts(page: &mut Page, label: &str, counts: &ValueSummary, singular: &str, pl
     let listed = &reducing[..reducing.len().min(MAX_PARTS)];
     let digits = count(counts.different as u64).len();
     let name = |part: &Part| if part.name.is_empty() { "messages" } else { &part.name }.to_string();
-    let max_width = listed.iter().map(|part| name(part).chars().count()).max().unwrap_or(0);
+    let max_width = listed.iter().map(|part| width(&name(part))).max().unwrap_or(0);
     for part in listed {
         let without = count(part.without as u64);
-        let name = name(part);
+        let name = left_aligned(&name(part), max_width);
         let note = part.says.iter().map(|note| format!(": {note}")).collect::<String>();
         let values = pluralize(part.values, "value", "values");
-        let label = format!("{:LABEL_WIDTH$}{without:>digits$} without {name:<max_width$}  ", "");
-        page.row_with_width(label.chars().count(), &label, &format!("{values}{note}"));
+        let label = format!("{:LABEL_WIDTH$}{without:>digits$} without {name}  ", "");
+        page.row_with_width(width(&label), &label, &format!("{values}{note}"));
     }
     let mut rest: Vec<String> = Vec::new();
     if reducing.len() > MAX_PARTS {
