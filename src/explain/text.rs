@@ -116,7 +116,7 @@ impl<'a> Page<'a> {
         let names = names.filter_map(|(column, name)| Some(((*column)?, name.as_str())));
         let names: Vec<(usize, &str)> = names.collect();
         // A box takes five columns more than its name.
-        let fits = |(_, name): &(usize, &str)| columns::width(&name) + 5 <= self.pitch;
+        let fits = |(_, name): &(usize, &str)| columns::width(name) + 5 <= self.pitch;
         let rows = if names.iter().all(fits) { self.boxes(&names) } else { self.staggered(&names) };
         self.rows.extend(rows);
     }
@@ -343,10 +343,10 @@ impl<'a> Page<'a> {
             return;
         };
         let lines: Vec<String> = lines.iter().flat_map(|line| wrap(line, PAGE_WIDTH - 4)).collect();
-        let widest = lines.iter().map(|line| columns::width(&line)).max().unwrap_or(0);
+        let widest = lines.iter().map(|line| columns::width(line)).max().unwrap_or(0);
         let inside = widest.max(columns::width(&heading) + 3).max(40);
         let frame = |left: &str, right: &str, filled: &str| {
-            let rest = inside + 2 - columns::width(&filled);
+            let rest = inside + 2 - columns::width(filled);
             format!("{left}{filled}{}{right}", "═".repeat(rest))
         };
         self.line(&frame("╔", "╗", &format!("═ {heading} ")), Style::Fault);
@@ -366,7 +366,7 @@ impl<'a> Page<'a> {
 fn caption(value: &str, width: usize) -> (String, bool) {
     let whole = Shape::parse_simplified(value).to_string();
     let forms = [whole.as_str(), head(value)];
-    let text = forms.into_iter().find(|text| columns::width(&text) <= width).unwrap_or_default();
+    let text = forms.into_iter().find(|text| columns::width(text) <= width).unwrap_or_default();
     (text.to_string(), text == whole)
 }
 
@@ -375,7 +375,7 @@ fn label(row: &mut TextRow, low: usize, high: usize, text: &str, style: Style) {
     if text.is_empty() {
         return;
     }
-    let width = columns::width(&text);
+    let width = columns::width(text);
     let padded = if width + 6 <= high - low { format!(" {text} ") } else { text.to_string() };
     let left = low + (high - low + 1).saturating_sub(columns::width(&padded)) / 2;
     row.put(left, &padded, style);

@@ -52,7 +52,8 @@ impl<P: Protocol> Scenario<P> {
         self
     }
 
-    /// Names the nodes in traces and diagrams.
+    /// Names the nodes in traces and diagrams. A name replaces an id such as `n0` in values and in
+    /// reasons, except within a quoted string.
     ///
     /// For an example, see the [cheat sheet](crate::guide::cheat_sheet).
     pub fn names(mut self, names: &[&str]) -> Self {

@@ -166,7 +166,7 @@ fn is_word_char(ch: char) -> bool {
 
 /// Returns the contents of a string or character literal, undoing the escapes of `Debug`.
 pub(crate) fn unquoted(literal: &str) -> Option<String> {
-    let quote = literal.get(..1).filter(|_| literal_len(literal) == Some(literal.len()))?;
+    let quote = literal.chars().next().filter(|ch| matches!(ch, '"' | '\''))?;
     let mut rest = literal[1..].strip_suffix(quote)?.chars();
     let mut text = String::new();
     while let Some(ch) = rest.next() {
@@ -183,6 +183,8 @@ pub(crate) fn unquoted(literal: &str) -> Option<String> {
                 }
                 same => same,
             },
+            // An unescaped quote means that this is not a single literal.
+            ch if ch == quote => return None,
             ch => ch,
         });
     }

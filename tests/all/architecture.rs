@@ -288,6 +288,17 @@ fn the_engine_uses_no_source_of_nondeterminism() {
 }
 
 #[test]
+fn only_one_file_measures_and_wraps_text() {
+    assert_eq!(
+        with_words(&sources("src"), &["textwrap", "unicode_width"]),
+        ["src/util/columns.rs"]
+    );
+    for folder in ["src/explain", "cli/src/print", "crates/summary/src"] {
+        assert_eq!(with_parts(&sources(folder), &[".chars().count()"]), [""; 0], "use `columns`");
+    }
+}
+
+#[test]
 fn dependencies_point_one_way() {
     let names = ["splitbrain-invariants", "splitbrain", "splitbrain-models", "splitbrain-cli"];
     // Each manifest, with the number of leading `names` that it may depend on.

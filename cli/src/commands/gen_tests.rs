@@ -179,7 +179,7 @@ fn print_late_messages(page: &mut Page, generated: &GeneratedTests) {
 fn print_arms(page: &mut Page, generated: &GeneratedTests) {
     let roles: BTreeSet<&str> = generated.arms.iter().map(|arm| arm.role.as_str()).collect();
     let kinds: BTreeSet<&str> = generated.arms.iter().map(|arm| arm.what.as_str()).collect();
-    let Some(width) = kinds.iter().map(|kind| columns::width(&kind)).max() else { return };
+    let Some(width) = kinds.iter().map(|kind| columns::width(kind)).max() else { return };
     let row = |first: &str, cell: &dyn Fn(&str) -> String| {
         let cells = roles
             .iter()

@@ -369,7 +369,7 @@ impl Window {
             }
             chosen.push(candidate);
             let wider = draw(analysis, operation, &chosen, linearized, end);
-            if wider.lines().any(|line| columns::width(&line) > MAX_WIDTH) {
+            if wider.lines().any(|line| columns::width(line) > MAX_WIDTH) {
                 chosen.pop();
                 break;
             }

@@ -44,7 +44,7 @@ pub(crate) fn render(bars: &[Bar]) -> String {
         _ => String::new(),
     };
     let names: Vec<String> = rows.keys().map(name).collect();
-    let max_width = names.iter().map(|name| width(&name)).max().unwrap_or(0);
+    let max_width = names.iter().map(|name| width(name)).max().unwrap_or(0);
     let mut output = String::new();
     for (name, bars) in names.iter().zip(rows.values()) {
         let mut line = String::new();

@@ -5,6 +5,7 @@ mod live;
 mod playground;
 mod programs;
 mod stage;
+mod strings;
 
 use std::io::{BufRead, BufReader, Write};
 use std::path::{Path, PathBuf};

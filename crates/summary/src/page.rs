@@ -122,7 +122,7 @@ impl Page {
             let item = format!("{item}{}", if last { "" } else { separator });
             let needed = width(item.trim_end());
             match lines.last_mut() {
-                Some(line) if margin + width(&line) + needed <= self.width => {
+                Some(line) if margin + width(line) + needed <= self.width => {
                     line.push_str(&item);
                 }
                 Some(_) | None => lines.push(item),
@@ -158,7 +158,7 @@ impl Page {
         if rows.is_empty() {
             return;
         }
-        let max_width = rows.iter().map(|(name, _)| width(&name)).max().unwrap_or_default();
+        let max_width = rows.iter().map(|(name, _)| width(name)).max().unwrap_or_default();
         self.gap();
         self.headline(Tone::Plain, title);
         for (name, text) in rows {

@@ -30,7 +30,7 @@ impl<'a> Lanes<'a> {
         for (node, name) in trace.nodes.iter().enumerate().filter(|_| trace.has_nodes()) {
             if steps().any(|step| step.node == node || step.from == Some(node)) {
                 columns[node] = Some(right);
-                right += width(&name) + GAP;
+                right += width(name) + GAP;
             }
         }
         let up = vec![true; trace.nodes.len()];
@@ -83,14 +83,14 @@ impl<'a> Lanes<'a> {
         };
         let sender = &self.trace.nodes[from];
         let (leftward, rightward) = arrowheads(step);
-        let after_name = end + width(&name);
+        let after_name = end + width(name);
         if start == end {
             row.put(after_name, "↩", style);
             return row;
         }
         row.put(start, sender, Style::Plain);
         if start < end {
-            let tail = start + width(&sender);
+            let tail = start + width(sender);
             row.put(tail, &format!("{rightward:─>0$}", end - tail), style);
         } else {
             row.put(after_name, &format!("{leftward:─<0$}", start - after_name), style);

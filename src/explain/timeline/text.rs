@@ -53,7 +53,7 @@ impl Timeline {
     /// Returns the rows as a space-time diagram in text, with the title and the ending.
     pub fn to_diagram(&self) -> String {
         let names = &self.frame.nodes;
-        let pitch = names.iter().map(|name| columns::width(&name) + 1).fold(MIN_PITCH, usize::max);
+        let pitch = names.iter().map(|name| columns::width(name) + 1).fold(MIN_PITCH, usize::max);
         let heading: String = names.iter().map(|name| left_aligned(name, pitch)).collect();
         let mut lifelines = Vec::from_iter(format!("{:pitch$}", '│').repeat(names.len()).chars());
         let draw = |row: &Row| {
@@ -92,7 +92,7 @@ impl Timeline {
 
     /// Lists the rows, with `places` in the column for their nodes.
     fn table(&self, heading: &str, places: Vec<String>) -> String {
-        let width = places.iter().map(|place| columns::width(&place)).max().unwrap_or(0);
+        let width = places.iter().map(|place| columns::width(place)).max().unwrap_or(0);
         let mut lines = vec![format!(" step     time  {heading}")];
         for (row, place) in self.rows.iter().zip(places) {
             let time = row.time.map(seconds).unwrap_or_default();

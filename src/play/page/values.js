@@ -128,7 +128,7 @@ function brief(text) {
   return { epoch, text: plain(rest.length ? `${name} { ${rest.map(field => field.join(': ')).join(', ')} }` : name) };
 }
 // Removes `Some`, and names the term of a log's entry.
-const withoutTypes = text => replaceOutside(replaceOutside(text, new RegExp(`\\bSome\\((${STRING}|[^()"]*)\\)`), (_, value) => value),
+const withoutTypes = text => replaceOutside(replaceOutside(text, new RegExp(`\\bSome\\(((?:${STRING}|[^()"])*)\\)`), (_, value) => value),
   /\(([A-Z]\w*)\((\d+)\), /, (_, name, number) => `(${name.toLowerCase()} ${number}, `);
 // Shortens a message of a protocol that has views. Its collections are its payload, so other fields give way first.
 function withPayload(text, width) {

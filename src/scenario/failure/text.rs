@@ -522,13 +522,6 @@ pub(crate) fn may_describe_panic(reason: &str) -> bool {
     reason.contains(ANY_PANIC)
 }
 
-/// Returns whether a reason that reports [show](Failure::describe) is the panic of a handler. Its node
-/// may have any name.
-pub(crate) fn describes_handler_panic(invariant: &str, mut reason: &str) -> bool {
-    let may_panic = invariant == NO_PANIC || take_recovery(&mut reason).is_some();
-    may_panic && (reason.contains(HANDLER_PANIC) || reason.starts_with(SYSTEM_PANIC))
-}
-
 /// Returns the reason of a file whose field `violation` has `kind`, which overrides the reason's.
 pub(crate) fn with_kind(reason: String, kind: ViolationKind) -> String {
     if Failure::from_saved("", &reason).kind() == Some(kind) {

@@ -64,7 +64,7 @@ impl Column {
 
     fn width(&self) -> usize {
         let cells = self.cells.iter().chain([&self.title.0, &self.title.1]);
-        GAP + cells.map(|cell| width(&cell)).max().unwrap_or(0)
+        GAP + cells.map(|cell| width(cell)).max().unwrap_or(0)
     }
 }
 
@@ -87,9 +87,9 @@ fn table(page: &mut Page, coverage: &Coverage, names: &[&str]) {
         Column::new("idle", kinds, idle),
     ];
     let labels: Vec<String> = kinds.iter().map(label).collect();
-    let max_width = labels.iter().map(|label| width(&label)).max().unwrap_or(0);
+    let max_width = labels.iter().map(|label| width(label)).max().unwrap_or(0);
     let at: Vec<String> = kinds.iter().map(|kind| nodes(&kind.nodes, names)).collect();
-    let last = GAP + at.iter().map(|at| width(&at)).max().unwrap_or(0);
+    let last = GAP + at.iter().map(|at| width(at)).max().unwrap_or(0);
     let numbers = by_variant.iter().chain(&rest).map(Column::width).sum::<usize>();
     // Variants are columns if they fit. Otherwise they are listed below each row.
     let fits = INDENT + max_width + numbers + last <= WIDTH;
