@@ -7,10 +7,7 @@ use std::collections::BTreeMap;
 
 use crate::catalog::any::{AnyModel, Error, Request};
 use crate::catalog::{Engine, RequestError, Tables, build_with, resolve};
-use crate::conformance::{
-    GeneratedTests, Log, LogReport, ProgressCallback, check_untyped, generate_untyped,
-    untyped_log_of,
-};
+use crate::conformance::{GeneratedTests, Log, LogReport, ProgressCallback, check_untyped, generate_untyped, untyped_log_of};
 use crate::counterexample::findings::{finish_file, finish_run};
 use crate::counterexample::finish::{Finished, Given, Shrinking};
 use crate::counterexample::{Counterexample, FileError, FoundBy, parse};
@@ -20,14 +17,12 @@ use crate::explore::{ExploreOptions, Limits};
 use crate::observer::{NoObserver, Observer};
 use crate::play::Play;
 use crate::report::limitations::simulated_facts;
-use crate::report::{
-    CounterexampleReport, ExploreReport, FailureReport, ShrinkReport, SimulateReport,
-};
-use crate::scenario::Failure;
+use crate::report::{CounterexampleReport, ExploreReport, FailureReport, ShrinkReport, SimulateReport};
+use crate::scenario::Violation;
 use crate::scenario::facts::{Facts, Note};
 use crate::shrink::{Effort, Minimality};
 use crate::simulate::campaign::{Extras, Preview, shards};
-use crate::simulate::{Campaign, CampaignState, FailedRun, PacedRuns, Plans, Sampler};
+use crate::simulate::{Campaign, CampaignState, Failure, PacedRuns, Plans, Sampler};
 use crate::system::untyped::{AnyScenario, AnyStep};
 use crate::{explore, simulate};
 
@@ -316,7 +311,7 @@ impl dyn AnyModel + '_ {
         let (scenario, run) = trace_to_goal(self, request, goal, limits, observer)?;
         let found_by = FoundBy::Explore;
         let minimality = Minimality::AsFound;
-        Ok(Counterexample::new(&scenario, run, Failure::none(), found_by, minimality).text()?)
+        Ok(Counterexample::new(&scenario, run, Violation::none(), found_by, minimality).text()?)
     }
 }
 
@@ -367,10 +362,10 @@ pub(super) fn simulate(
 
 /// Returns the text of the counterexample of a failed run, without shrinking it.
 #[inline]
-fn write_file(scenario: &AnyScenario, plans: &Plans, run: &FailedRun) -> Option<String> {
+fn write_file(scenario: &AnyScenario, plans: &Plans, run: &Failure) -> Option<String> {
     let found =
         finish_run(run, plans, None, Given::new(scenario), None, &mut NoObserver).ok()??;
-    found.file.text_in(&found.scenario).ok()
+    found.file.text().ok()
 }
 
 #[inline]

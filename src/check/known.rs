@@ -5,14 +5,14 @@ use std::fmt;
 use crate::check::climb::Climb;
 use crate::check::sampling::Sampling;
 use crate::check::state::CheckState;
-use crate::scenario::Failure;
+use crate::scenario::Violation;
 use crate::scenario::audit::KnownViolation;
 use crate::util::words::pluralize;
 
 /// The occurrences of one known violation.
 pub(crate) struct Occurrences {
     name: &'static str,
-    pub(crate) first: Option<Failure>,
+    pub(crate) first: Option<Violation>,
     is_searched: bool,
     runs: usize,
 }
@@ -30,7 +30,7 @@ impl CheckState {
 
         let occurrences = |known: &KnownViolation| {
             let matches =
-                |found: &&Failure| KnownViolation::find([known], &self.scenario, found).is_some();
+                |found: &&Violation| KnownViolation::find([known], &self.scenario, found).is_some();
             let searched = results.iter().flat_map(|it| &it.searched.facts.known).find(matches);
             let runs =
                 Vec::from_iter(self.sampling.iter().flat_map(Sampling::known).filter(matches));

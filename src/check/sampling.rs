@@ -17,7 +17,7 @@ use crate::report::limitations::simulated_pass_notes;
 use crate::scenario::facts::{Note, UndecidedRun};
 use crate::scenario::simulation::{DEFAULT_PHASE, DEFAULT_STEPS};
 use crate::scenario::verdict::Omission;
-use crate::scenario::{Failure, InvariantKind};
+use crate::scenario::{Violation, InvariantKind};
 use crate::simulate::campaign::open::{OpenCampaign, ROUNDS_PER_SEED, RoundSource};
 use crate::simulate::campaign::{Extras, left_to_search, sampled_properties, simulate};
 use crate::simulate::plan::injectable::not_injected;
@@ -323,7 +323,7 @@ impl Sampling {
     }
 
     /// Returns the violation of each run that has ended at a known one.
-    pub(super) fn known(&self) -> impl Iterator<Item = &Failure> {
+    pub(super) fn known(&self) -> impl Iterator<Item = &Violation> {
         self.results().flat_map(|simulated| &simulated.known).map(|run| &run.violation)
     }
 

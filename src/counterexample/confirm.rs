@@ -6,10 +6,10 @@ use crate::protocol::cuts::Cuts;
 use crate::scenario::audit::KnownViolation;
 use crate::scenario::failure::needs::LaterFaults;
 use crate::scenario::rebuilding::rebuilding;
-use crate::scenario::{DETERMINISTIC, Failure, Invariant, InvariantKind, NO_PANIC};
+use crate::scenario::{DETERMINISTIC, Violation, Invariant, InvariantKind, NO_PANIC};
 use crate::simulate::plan::permanent_cuts;
 use crate::simulate::{Rerun, RunId};
-use crate::system::Replayed;
+use crate::system::Replay;
 use crate::system::replay::{down_after, replayed};
 use crate::system::untyped::{AnyScenario, AnyStep};
 
@@ -84,9 +84,9 @@ fn check_faults(failure: &Candidate, scenario: &AnyScenario) -> Result<(), Refus
 /// Repeats a run, ends it at its violation, and returns that.
 fn repeat(
     run: &mut FailingRun,
-    facts: &Failure,
+    facts: &Violation,
     scenario: &AnyScenario,
-) -> Result<Failure, Refusal> {
+) -> Result<Violation, Refusal> {
     let invariant = facts.invariant.as_str();
     let trace = match run {
         FailingRun::Trace(trace) => trace,
@@ -108,12 +108,12 @@ fn repeat(
         scenario.to_mut().goals.clear();
     }
     match replayed(&scenario, trace, Some(invariant)) {
-        Replayed::Fails { steps, failure } => {
+        Replay::Breaks { steps, violation: failure } => {
             trace.truncate(steps);
             Ok(failure)
         }
-        Replayed::RanToEnd => Err(Refusal::Holds(invariant.to_string())),
-        Replayed::Diverges(divergence) => Err(Refusal::Diverges {
+        Replay::RanToEnd => Err(Refusal::Holds(invariant.to_string())),
+        Replay::WentAnotherWay(divergence) => Err(Refusal::Diverges {
             number: divergence.at + 1,
             step: divergence.step.to_string(),
             why: divergence.why,
@@ -123,7 +123,7 @@ fn repeat(
 
 /// Returns the faults of `scenario` that a failure needs after the last of its `steps`.
 pub(super) fn later_faults(
-    facts: &Failure,
+    facts: &Violation,
     steps: &[AnyStep],
     scenario: &AnyScenario,
     observer: &dyn Observer,
@@ -133,7 +133,7 @@ pub(super) fn later_faults(
     }
     let needs_loss = || {
         let lossless = facts.without_later_loss(scenario);
-        replayed(&lossless, steps, Some(&facts.invariant)) == Replayed::RanToEnd
+        replayed(&lossless, steps, Some(&facts.invariant)) == Replay::RanToEnd
     };
     if facts.has_later_loss(scenario) && observer.interrupt(GRACE).run(needs_loss).unwrap_or(true) {
         LaterFaults::LossAndRestart
@@ -144,7 +144,7 @@ pub(super) fn later_faults(
 
 /// Returns whether a violation of `converges` needs the loss of the messages in flight after `steps`.
 pub(super) fn needs_implicit_loss(
-    facts: &Failure,
+    facts: &Violation,
     steps: &[AnyStep],
     scenario: &AnyScenario,
     observer: &dyn Observer,
@@ -152,7 +152,7 @@ pub(super) fn needs_implicit_loss(
     let kind = scenario.find_invariant(&facts.invariant).map(Invariant::kind);
     let needs_loss = || {
         let lossless = AnyScenario { lost_only_when_down: true, ..scenario.clone() };
-        replayed(&lossless, steps, Some(&facts.invariant)).failure().is_none()
+        replayed(&lossless, steps, Some(&facts.invariant)).violation().is_none()
     };
     kind == Some(InvariantKind::Converges)
         && scenario.allows_implicit_loss()

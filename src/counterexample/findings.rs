@@ -9,13 +9,13 @@ use crate::observer::Observer;
 use crate::scenario::failure::needs::SimulationSetting;
 use crate::scenario::unreplayable::UnreplayableRun;
 use crate::scenario::verdict::{Evidence, Omission};
-use crate::scenario::{DETERMINISTIC, Failure, Violation};
+use crate::scenario::{DETERMINISTIC, Violation};
 use crate::shrink::faults::ExtraFaults;
 use crate::shrink::other_runs::shortest_other_run;
 use crate::shrink::search::{is_recovery, proves_shortest};
 use crate::shrink::{EarlyStop, Effort, Minimality, Origin, SHORT_TRACE};
 use crate::simulate::campaign::sequel::Sequel;
-use crate::simulate::{FailedRun, Plans, Rerun, RunId, Simulation, StallKind};
+use crate::simulate::{Failure, Plans, Rerun, RunId, Simulation, StallKind};
 use crate::system::LivenessViolation;
 use crate::system::untyped::{AnyScenario, AnyStep};
 use crate::util::words::to_strings;
@@ -38,7 +38,7 @@ pub(crate) fn finish_search(
             Err(refusal) => {
                 let refused = explored.found.remove(finished.len());
                 if refusal.is_by_replay() && searched.is_model() {
-                    let failure = Failure::from_violation(searched, &refused.violation());
+                    let failure = refused.violation();
                     let run = UnreplayableRun::new(searched, &failure, &refused.trace);
                     explored.searched.facts.unreplayable_run.get_or_insert(run);
                 }
@@ -58,7 +58,7 @@ fn finish_found(
     given: Given<'_>,
     observer: &mut dyn Observer,
 ) -> Result<Finished, Refusal> {
-    let failure = Failure::from_violation(searched, &found.violation());
+    let failure = found.violation();
     let mut candidate = searched_candidate(found.trace.clone(), failure, searched);
 
     // A breadth-first search of all paths from the initial state leaves nothing to shrink.
@@ -86,7 +86,7 @@ fn finish_found(
 /// Finishes and shrinks a trace that was derived from one of a search.
 pub(crate) fn finish_derived(
     trace: Vec<AnyStep>,
-    failure: &Failure,
+    failure: &Violation,
     given: Given<'_>,
     observer: &mut dyn Observer,
 ) -> Result<Finished, Refusal> {
@@ -94,7 +94,7 @@ pub(crate) fn finish_derived(
     finish(candidate, given, Some(Effort::default()), observer)
 }
 
-fn searched_candidate(trace: Vec<AnyStep>, facts: Failure, searched: &AnyScenario) -> Candidate {
+fn searched_candidate(trace: Vec<AnyStep>, facts: Violation, searched: &AnyScenario) -> Candidate {
     Candidate {
         facts,
         nodes: searched.nodes,
@@ -143,7 +143,7 @@ pub(crate) fn finish_simulation(
 pub(crate) fn retain_confirmed(
     scenario: &AnyScenario,
     simulated: &mut Simulation,
-    mut finish: impl FnMut(&FailedRun) -> Result<(), Refusal>,
+    mut finish: impl FnMut(&Failure) -> Result<(), Refusal>,
 ) {
     let (mut kept, mut refused) = (Vec::new(), Vec::new());
     for failure in simulated.failure.take().into_iter().chain(simulated.others.drain(..)) {
@@ -155,7 +155,7 @@ pub(crate) fn retain_confirmed(
 
     for (failure, refusal) in refused {
         if refusal.is_by_replay() && scenario.is_model() {
-            let run = UnreplayableRun::new(scenario, &failure.failure(scenario), &failure.trace);
+            let run = UnreplayableRun::new(scenario, &failure.violation, &failure.trace);
             simulated.unreplayable.get_or_insert(run);
         }
         let remaining = kept.first().map(|failure| failure.violation.clone());
@@ -170,14 +170,14 @@ pub(crate) fn retain_confirmed(
 /// Returns the counterexample of a failed run. It has none if a handler is nondeterministic, or if
 /// recording the run was interrupted. If it stays long, a run of the `sequel` may replace it.
 pub(crate) fn finish_run(
-    failure: &FailedRun,
+    failure: &Failure,
     plans: &Plans,
     sequel: Option<&Sequel>,
     mut given: Given<'_>,
     effort: Option<Effort>,
     observer: &mut dyn Observer,
 ) -> Result<Option<Finished>, Refusal> {
-    let FailedRun { run, ref plan, ref violation, replays, stalls, .. } = *failure;
+    let Failure { run, ref plan, ref violation, replays, stalls, .. } = *failure;
     if !stalls && !replays {
         return Ok(None);
     }
@@ -201,8 +201,8 @@ pub(crate) fn finish_run(
     Ok(Some(finished))
 }
 
-fn candidate_of(failure: &FailedRun, scenario: &AnyScenario) -> Candidate {
-    let FailedRun { seed, run, ref plan, ref violation, ref trace, stalls, .. } = *failure;
+fn candidate_of(failure: &Failure, scenario: &AnyScenario) -> Candidate {
+    let Failure { seed, run, ref plan, ref violation, ref trace, stalls, .. } = *failure;
     let failing = if stalls {
         let (plan, steps) = (plan.clone(), trace.len() as u64);
         FailingRun::Stall(Rerun { seed, run, plan, steps, later: StallKind::Unknown })
@@ -210,7 +210,7 @@ fn candidate_of(failure: &FailedRun, scenario: &AnyScenario) -> Candidate {
         FailingRun::Trace(trace.clone())
     };
     Candidate {
-        facts: Failure::from_violation(scenario, violation),
+        facts: violation.clone(),
         nodes: scenario.nodes,
         run: failing,
         found_by: FoundBy::Simulate { seed, run },
@@ -224,7 +224,7 @@ fn candidate_of(failure: &FailedRun, scenario: &AnyScenario) -> Candidate {
 /// Shrinks a later failure of the same kind, and keeps the shorter counterexample.
 fn try_another_run(
     best: &mut Finished,
-    after: (&Sequel, &FailedRun),
+    after: (&Sequel, &Failure),
     given: Given<'_>,
     effort: Effort,
     observer: &mut dyn Observer,

@@ -7,15 +7,11 @@ use crate::counterexample::{Counterexample, FoundBy};
 use crate::observer::{GRACE, Observer};
 use crate::protocol::{Act, NodeId};
 use crate::scenario::audit::KnownViolation;
-use crate::scenario::failure::needs::{
-    CheckBudget, FindingCheck, Needs, NodeBits, SimulationSetting,
-};
-use crate::scenario::{Failure, Invariant, Violation};
+use crate::scenario::failure::needs::{CheckBudget, FindingCheck, Needs, NodeBits, SimulationSetting};
+use crate::scenario::{Violation, Invariant};
 use crate::shrink::costly::later_within_budget;
 use crate::shrink::faults::ExtraFaults;
-use crate::shrink::{
-    Effort, Minimality, Origin, Shrunk, ShrunkRun, Source, Stage, run, shrink_trace,
-};
+use crate::shrink::{Effort, Minimality, Origin, Shrunk, ShrunkRun, Source, Stage, run, shrink_trace};
 use crate::simulate::{Rerun, StallKind};
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::recipes::Recipe;
@@ -63,7 +59,7 @@ impl<'a> Given<'a> {
 /// A failure that is not yet finished.
 #[derive(Clone)]
 pub(crate) struct Candidate {
-    pub(super) facts: Failure,
+    pub(super) facts: Violation,
     pub(super) nodes: usize,
     pub(super) run: FailingRun,
     pub(super) found_by: FoundBy,
@@ -116,7 +112,7 @@ pub(crate) struct Finished {
 impl Finished {
     /// Returns the violation of the trace that the user gets, and not of the run before shrinking.
     pub(crate) fn violation(&self) -> Violation {
-        self.file.failure(&self.scenario).to_violation()
+        self.file.failure(&self.scenario)
     }
 }
 
@@ -181,7 +177,7 @@ fn shrink(
     let invariant = &facts.invariant;
     let candidate = |scenario: AnyScenario, run, violation, minimality| Candidate {
         // The original also says how a simulation has noticed a nondeterministic handler.
-        facts: Failure::from_violation(&scenario, &violation).noticed_like(facts),
+        facts: Violation::noticed_like(violation, facts),
         nodes: scenario.nodes,
         run,
         found_by: found_by.clone(),

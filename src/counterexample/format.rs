@@ -7,7 +7,7 @@ use serde_json::Value as Json;
 use serde_json::value::RawValue;
 
 use crate::counterexample::error::other_version;
-use crate::counterexample::format1::{self, FormerWording};
+use crate::scenario::failure::format1::{self, FormerWording};
 use crate::counterexample::{
     Counterexample, FORMAT, FileError, FoundBy, Recorded, VERSION, ViolationKind, what_has_changed,
     what_is_wrong,

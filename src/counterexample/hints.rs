@@ -38,7 +38,7 @@ impl<P: Protocol> Counterexample<P> {
         if scenario.runs_programs() {
             return None;
         }
-        let (failure, panics) = recording(|| self.replayed(scenario).failure());
+        let (failure, panics) = recording(|| self.replayed(scenario).violation());
         // The monitor of another invariant may have panicked too.
         let site = failure?.site()?.clone();
         let panic = panics.iter().rfind(|panic| panic.site == site)?;

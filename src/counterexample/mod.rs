@@ -11,7 +11,6 @@ pub(crate) mod files;
 pub(crate) mod findings;
 pub(crate) mod finish;
 mod format;
-mod format1;
 mod hints;
 mod recorded;
 mod replay;

@@ -2,7 +2,7 @@
 
 use serde::{Serialize, Serializer};
 
-use crate::counterexample::format1::FormerWording;
+use crate::scenario::failure::format1::FormerWording;
 use crate::scenario::Violation;
 use crate::scenario::failure::Details;
 use crate::scenario::failure::needs::FindingCheck;

@@ -5,16 +5,13 @@ use std::borrow::Cow;
 
 use super::{Counterexample, Recorded};
 use crate::explain::liveness::Unrecovered;
-use crate::explain::{
-    CompactDiagram, Highlights, RenderedTrace, Timeline, abbreviate, render, render_run,
-    run_to_itf, run_to_svg, to_itf, trace_to_svg, unrecovered_to_itf,
-};
+use crate::explain::{CompactDiagram, Highlights, RenderedTrace, Timeline, abbreviate, render, render_run, run_to_itf, run_to_svg, to_itf, trace_to_svg, unrecovered_to_itf};
 use crate::protocol::{Act, Links, NodeId, Protocol, Step};
-use crate::scenario::{DETERMINISTIC, Failure, Invariant, InvariantKind, Scenario, Violation};
+use crate::scenario::{DETERMINISTIC, Violation, Invariant, InvariantKind, Scenario};
 use crate::simulate::Rerun;
 use crate::system::replay::{ReplayDivergence, replay_all, replayed};
 use crate::system::untyped::{AnyProtocol, AnyScenario, untyped_steps};
-use crate::system::{Replay, Replayed};
+use crate::system::{Replay};
 
 impl<P: Protocol> Counterexample<P> {
     /// Returns `scenario` with the file's configuration, cluster size and links.
@@ -34,11 +31,11 @@ impl<P: Protocol> Counterexample<P> {
 
     /// Replays the steps exactly until the invariant is violated, or repeats the run.
     pub fn replay(&self, scenario: &Scenario<P>) -> Replay<P> {
-        self.replayed(scenario).to_replay()
+        self.replayed(scenario).typed()
     }
 
-    /// Like [`replay`](Self::replay), in the engine's own terms.
-    pub(crate) fn replayed(&self, scenario: &Scenario<P>) -> Replayed {
+    /// Like [`replay`](Self::replay), with untyped steps.
+    pub(crate) fn replayed(&self, scenario: &Scenario<P>) -> Replay {
         if let Some(run) = &self.run {
             return self.replay_run(run, &scenario.erased());
         }
@@ -47,9 +44,9 @@ impl<P: Protocol> Counterexample<P> {
     }
 
     /// A stalled run has no steps, so its inputs are only the same while their strategy is.
-    fn replay_run(&self, run: &Rerun, scenario: &AnyScenario) -> Replayed {
+    fn replay_run(&self, run: &Rerun, scenario: &AnyScenario) -> Replay {
         let replay = run.replay(scenario, &self.invariant);
-        let is_same = matches!(&replay, Replayed::Fails { steps, failure } if self.is_as_recorded(*steps, failure));
+        let is_same = matches!(&replay, Replay::Breaks { steps, violation: failure } if self.is_as_recorded(*steps, failure));
         let recorded = self.needs().inputs;
         if is_same || recorded.is_none() || recorded == scenario.inputs_digest(run.key().streams())
         {
@@ -58,7 +55,7 @@ impl<P: Protocol> Counterexample<P> {
         let why = "the strategy of `random_inputs` has changed, and a stalled run needs the one that it \
                    was saved with: find the stall again, or remove the file";
         let (step, why) = (Step::new(NodeId(0), Act::Tick), why.to_string());
-        Replayed::Diverges(Box::new(ReplayDivergence { at: 0, step, why, enabled: Vec::new() }))
+        Replay::WentAnotherWay(Box::new(ReplayDivergence { at: 0, step, why, enabled: Vec::new() }))
     }
 
     /// If the file does not fail, returns how the rules of an earlier release may have caused its failure.
@@ -71,7 +68,7 @@ impl<P: Protocol> Counterexample<P> {
                     .to_string()
             });
         }
-        self.replayed(&scenario.judging_drift(name)?).failure()?;
+        self.replayed(&scenario.judging_drift(name)?).violation()?;
         Some(format!(
             "it violates `{name}` only if timers drift from their delays, which earlier releases \
              took for a violation; remove the file, or set RecoveryConfig::overtaken above 3"
@@ -184,7 +181,7 @@ impl<P: Protocol> Counterexample<P> {
 impl Counterexample {
     /// Returns the file of a replay that has a violation after this many `steps`.
     #[inline]
-    pub(crate) fn ending_at(&self, steps: usize, failure: &Failure) -> Counterexample {
+    pub(crate) fn ending_at(&self, steps: usize, failure: &Violation) -> Counterexample {
         let mut file = self.with_failure(failure);
         file.steps.truncate(steps);
         file
@@ -192,14 +189,14 @@ impl Counterexample {
 
     /// Returns a copy that records another failure, and nothing else of this one.
     #[inline]
-    pub(crate) fn with_failure(&self, failure: &Failure) -> Counterexample {
+    pub(crate) fn with_failure(&self, failure: &Violation) -> Counterexample {
         let (invariant, reason) = (failure.invariant.clone(), failure.reason.clone());
         Counterexample { invariant, reason, recorded: Recorded::of(failure), ..self.clone() }
     }
 
     /// Returns a copy with today's account of the same failure.
     #[inline]
-    pub(crate) fn reworded(&self, failure: &Failure) -> Counterexample {
+    pub(crate) fn reworded(&self, failure: &Violation) -> Counterexample {
         let mut file = self.with_failure(&failure.clone().needing(self.needs()));
         file.recorded.check = self.check();
         file.recorded.input_seeds.clone_from(&self.recorded.input_seeds);

@@ -7,7 +7,7 @@ use crate::explain::renderer::render_from;
 use crate::protocol::cuts::Cuts;
 use crate::protocol::node::try_user_code;
 use crate::recovery::{FailingRun, UnfinishedRun};
-use crate::scenario::Failure;
+use crate::scenario::Violation;
 use crate::scenario::facts::UndecidedRun;
 use crate::system::replay::without_monitors;
 use crate::system::starts::initial_step_count;
@@ -27,7 +27,7 @@ pub(crate) struct Unrecovered {
     /// loop.
     pub(crate) loop_start: Option<usize>,
     /// The violation.
-    pub(crate) violation: Failure,
+    pub(crate) violation: Violation,
     /// Annotations, each with the number of steps that precede it.
     pub(crate) remarks: Vec<(usize, String)>,
     /// The continuation, as the check of recovery has found it.
@@ -76,7 +76,7 @@ impl Unrecovered {
         Some(Unrecovered { steps, trace_len, loop_start, violation, remarks, run })
     }
 
-    fn of_lasso(trace: &[AnyStep], prefix: usize, violation: Failure) -> Unrecovered {
+    fn of_lasso(trace: &[AnyStep], prefix: usize, violation: Violation) -> Unrecovered {
         let trace_len = trace.len();
         let remarks = if prefix == trace_len {
             vec![(trace_len, "the behaviour stutters forever".to_string())]

@@ -5,10 +5,7 @@ use std::sync::Arc;
 use crate::explain::change::{NodeChange, printout, state_changes, timer_changes, timers};
 use crate::explain::connections::{lost_connection, subject_on_connection};
 use crate::explain::described::{StepValues, Wording};
-use crate::explain::label::{
-    Choices, START, StepLabel, describe_refusal, describe_step, described_choices, displayed_act,
-    subject,
-};
+use crate::explain::label::{Choices, START, StepLabel, describe_refusal, describe_step, described_choices, displayed_act, subject};
 use crate::explain::liveness::Unrecovered;
 use crate::explain::rendered::{Ending, RenderedStep, RenderedTrace, Sent, StepKind};
 use crate::protocol::asides;
@@ -118,7 +115,7 @@ pub(super) fn ending(scenario: &AnyScenario, outcome: Replay, starts: usize) -> 
             let description = scenario.description_of(&violation.invariant).unwrap_or_default();
             Ending::Breaks {
                 step: steps,
-                reason: scenario.reason_of(&violation),
+                reason: violation.describe(scenario),
                 invariant: violation.invariant,
                 sentence: description.to_string(),
             }

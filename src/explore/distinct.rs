@@ -9,7 +9,7 @@ use crate::explore::{Exploration, Found, Limits};
 use crate::observer::Observer;
 use crate::protocol::Protocol;
 use crate::scenario::failure::identity::Identity;
-use crate::scenario::{DETERMINISTIC, Failure, InvariantKind};
+use crate::scenario::{DETERMINISTIC, Violation, InvariantKind};
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
 use crate::system::{LastStep, LivenessViolation, ReachedBy, SearchTree, Start, replay};
 use crate::util::lists::collect_by_insert;
@@ -87,9 +87,9 @@ pub(super) fn distinct_counterexamples(
     let mut distinct = DistinctCounterexamples { scenario, kinds: Vec::new(), found: Vec::new() };
     if let Some(found) = known {
         // Only a replay has the site of a panic.
-        let failure = replay::replayed(scenario, &found.trace, Some(invariant)).failure();
+        let failure = replay::replayed(scenario, &found.trace, Some(invariant)).violation();
         let failure =
-            failure.unwrap_or_else(|| Failure::from_violation(scenario, &found.violation()));
+            failure.unwrap_or_else(|| found.violation());
         distinct.record(&failure, found.trace);
     }
     let mut visited = SearchTree::default();
@@ -159,7 +159,7 @@ pub(super) fn distinct_counterexamples(
 impl DistinctCounterexamples<'_> {
     /// Records a counterexample, unless a known one has the same kind of reason and a subset of its
     /// kinds of step.
-    fn record(&mut self, failure: &Failure, trace: Vec<AnyStep>) {
+    fn record(&mut self, failure: &Violation, trace: Vec<AnyStep>) {
         let steps: BTreeSet<String> =
             collect_by_insert(trace.iter().map(|step| self.kind_of(step)));
         let kind = CounterexampleKind { identity: failure.identity(self.scenario), steps };

@@ -17,12 +17,10 @@ use crate::recovery::interned::InternedParts;
 use crate::recovery::{OriginVisitor, Recovery};
 use crate::scenario::facts::{Facts, Note, StopReason};
 use crate::scenario::verdict::{Evidence, Omission};
-use crate::scenario::{Bound, DETERMINISTIC, Failure, Scope};
+use crate::scenario::{Bound, DETERMINISTIC, Violation, Scope};
 use crate::system::convergence::convergence_marks;
 use crate::system::starts::{check_start_count, initial_step_count};
-use crate::system::untested::{
-    caveats, key_caveats, missed_by_livelock, qualify, returns_to_quiescence, untested,
-};
+use crate::system::untested::{caveats, key_caveats, missed_by_livelock, qualify, returns_to_quiescence, untested};
 use crate::system::untyped::{AnyInvariant, AnyScenario, AnyStep};
 use crate::system::{CheckedBy, Observations, SearchState, Unaccepted, replay};
 use crate::util::words::{pluralize, to_strings};
@@ -147,7 +145,7 @@ pub(super) struct Findings<S> {
     pub(super) levels: Vec<usize>,
     pub(super) transitions: u64,
     /// The violations, each with the steps from the start of the search.
-    pub(super) found: Vec<(Failure, Vec<S>)>,
+    pub(super) found: Vec<(Violation, Vec<S>)>,
     pub(super) cut: BTreeSet<Bound>,
     pub(super) goals: Vec<(&'static str, Option<u32>)>,
     pub(super) marks: BTreeMap<&'static str, u64>,
@@ -217,7 +215,7 @@ impl<S> Findings<S> {
     }
 
     /// Records the violations in an initial state. `start` holds the initial choices.
-    pub(super) fn record_initial(&mut self, violations: Vec<Failure>, start: &[S])
+    pub(super) fn record_initial(&mut self, violations: Vec<Violation>, start: &[S])
     where
         S: Clone,
     {
@@ -245,7 +243,7 @@ impl<S> Findings<S> {
         scenario: &AnyScenario,
         state: &SearchState,
         depth: u32,
-    ) -> Vec<Failure> {
+    ) -> Vec<Violation> {
         let mut panics = Vec::new();
         for (index, goal) in scenario.goals.iter().enumerate() {
             if self.goals[index].1.is_some() {
@@ -315,13 +313,13 @@ impl<S> Findings<S> {
     }
 
     /// Returns whether this is the first violation of its invariant that is not set aside.
-    pub(super) fn is_new(&self, violation: &Failure) -> bool {
+    pub(super) fn is_new(&self, violation: &Violation) -> bool {
         !self.sets_aside(violation)
             && self.found.iter().all(|(found, _)| found.invariant != violation.invariant)
     }
 
     /// Returns whether the search continues past a violation, and records it if so.
-    pub(super) fn sets_aside(&self, violation: &Failure) -> bool {
+    pub(super) fn sets_aside(&self, violation: &Violation) -> bool {
         self.known.as_ref().is_some_and(|known| known.takes(violation))
     }
 
@@ -343,7 +341,7 @@ impl<S> Findings<S> {
 impl Findings<AnyStep> {
     /// Replaces a violation of `deterministic` whose cause is the view of a document.
     fn reclassify_two_views(&mut self, scenario: &AnyScenario, path: &[AnyStep]) {
-        let is_impurity = |(found, _): &(Failure, _)| found.invariant == DETERMINISTIC;
+        let is_impurity = |(found, _): &(Violation, _)| found.invariant == DETERMINISTIC;
         let Some(index) = self.found.iter().position(is_impurity) else { return };
         let trace = [path, &self.found[index].1].concat();
         let Some((violation, steps)) = replay::find_two_views(scenario, &trace) else { return };
@@ -590,7 +588,7 @@ fn report<'a, S: Search<'a>>(
         facts.notes.append(&mut findings.pass_notes);
     }
     let begun_at = path.len();
-    let with_prefix = |(failure, trace): (Failure, Vec<AnyStep>)| {
+    let with_prefix = |(failure, trace): (Violation, Vec<AnyStep>)| {
         Found::of(&failure, path.iter().cloned().chain(trace).collect())
     };
     let levels = findings.per_level(states);
@@ -653,7 +651,7 @@ fn evidence(
     let target = findings.found.iter().find(|(violation, _)| {
         limits.only.as_ref().is_none_or(|only| violation.invariant == *only)
     });
-    let violation = target.or(findings.found.first()).map(|(failure, _)| failure.to_violation());
+    let violation = target.or(findings.found.first()).map(|(failure, _)| failure.clone());
     let depth = findings.levels.len().saturating_sub(1);
     let transitions = pluralize(findings.transitions, "transition");
     let size = format!("{states}, {transitions}, depth {depth}");

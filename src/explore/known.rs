@@ -4,14 +4,14 @@ use std::sync::OnceLock;
 
 use crate::explore::Limits;
 use crate::scenario::audit::KnownViolation;
-use crate::scenario::{Failure, NO_PANIC};
+use crate::scenario::{Violation, NO_PANIC};
 use crate::system::untyped::AnyScenario;
 
 /// The known violations of one search.
 pub(super) struct KnownFilter {
     scenario: AnyScenario,
     /// The first occurrence of each.
-    met: Vec<OnceLock<Failure>>,
+    met: Vec<OnceLock<Violation>>,
 }
 
 impl KnownFilter {
@@ -22,13 +22,13 @@ impl KnownFilter {
     }
 
     /// Returns whether a violation is known, and records it if so.
-    pub(super) fn takes(&self, found: &Failure) -> bool {
+    pub(super) fn takes(&self, found: &Violation) -> bool {
         let matches = |known| KnownViolation::find([known], &self.scenario, found).is_some();
         let index = self.scenario.protocol.set_aside().iter().position(matches);
         index.map(|index| self.met[index].get_or_init(|| found.clone())).is_some()
     }
 
-    pub(super) fn met(&self) -> impl Iterator<Item = Failure> {
+    pub(super) fn met(&self) -> impl Iterator<Item = Violation> {
         self.met.iter().filter_map(OnceLock::get).cloned()
     }
 }

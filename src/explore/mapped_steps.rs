@@ -5,7 +5,7 @@ use std::any::Any;
 use indexmap::IndexSet;
 use rustc_hash::FxBuildHasher;
 
-use crate::scenario::Failure;
+use crate::scenario::Violation;
 use crate::system::untyped::AnyScenario;
 use crate::system::{MappedStates, SearchState};
 use crate::util::lists::SharedSort;
@@ -44,7 +44,7 @@ impl MappedSteps {
         action: &dyn Any,
         next: &SearchState,
         unchanged: &mut Vec<usize>,
-    ) -> Vec<Failure> {
+    ) -> Vec<Violation> {
         let from = self.from;
         let (to, after) = self.map(scenario, next);
         let mut results = self.before.check_step(Some(action), &after);
@@ -58,7 +58,7 @@ impl MappedSteps {
         let mut violations = Vec::new();
         for (index, error) in results.violations {
             let invariant = scenario.history_names().nth(index).expect("a monitor");
-            violations.push(Failure::of(scenario, invariant, error));
+            violations.push(Violation::because(invariant, error));
         }
         violations
     }

@@ -8,10 +8,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::protocol::{NodeId, Protocol, step};
-use crate::scenario::{Failure, MonitorState, NO_PANIC};
+use crate::scenario::{Violation, MonitorState, NO_PANIC};
 use crate::system::replay::{replayed, step_in_place};
 use crate::system::untyped::{AnyProtocol, AnyScenario, AnyStep};
-use crate::system::{LastStep, Replayed, SearchState};
+use crate::system::{LastStep, Replay, SearchState};
 use crate::util::lists::{SharedSort, collect_by_insert};
 
 /// The number of states up to which the search is exhaustive. After that, it keeps only the `BEAM_WIDTH`
@@ -39,8 +39,8 @@ pub(crate) fn minimize_switches(
     scenario: &AnyScenario,
     trace: &[AnyStep],
     fixed: usize,
-    original: &Failure,
-) -> Option<(Vec<AnyStep>, Failure)> {
+    original: &Violation,
+) -> Option<(Vec<AnyStep>, Violation)> {
     let (prefix, rest) = trace.split_at(fixed);
     let steps_of = |node| rest.iter().filter(move |step| step.node == node).cloned().collect();
     let per_node: Vec<Vec<AnyStep>> = scenario.node_ids().map(steps_of).collect();
@@ -58,7 +58,7 @@ pub(crate) fn minimize_switches(
     }
     let trace = [prefix, &steps].concat();
     match replayed(scenario, &trace, Some(&original.invariant)) {
-        Replayed::Fails { steps, failure } if steps == trace.len() => Some((trace, failure)),
+        Replay::Breaks { steps, violation: failure } if steps == trace.len() => Some((trace, failure)),
         _ => None,
     }
 }
@@ -84,7 +84,7 @@ fn best_schedule(
     scenario: &AnyScenario,
     per_node: &[Vec<AnyStep>],
     first: SearchState,
-    original: &Failure,
+    original: &Violation,
 ) -> Option<Vec<NodeId>> {
     let mut out = scenario.outbox();
     let start = (vec![0; per_node.len()], Arc::clone(&first.watches));
@@ -117,7 +117,7 @@ fn best_schedule(
                 let path = paths.iter().map(|path| extended(path, node)).min().expect("a path");
                 let last = LastStep::at(node, panic.as_ref());
                 if let Some(found) = successor.failure(scenario, last, Some(&original.invariant)) {
-                    let path = (path.0, found.text() != original.text(), path.1);
+                    let path = (path.0, found.reason.clone() != original.reason.clone(), path.1);
                     best = best.into_iter().chain([path]).min();
                 } else if successor.panicked.is_none() && scenario.includes(&successor.world) {
                     let mut taken = taken.clone();

@@ -16,7 +16,7 @@ use crate::recovery::{Batching, Origin, OriginVisitor, Recovery, RecoveryResult,
 use crate::scenario::audit::KnownViolation;
 use crate::scenario::facts::{RecoveryBound, StopReason, UndecidedRun};
 use crate::scenario::verdict::Omission;
-use crate::scenario::{Failure, Scope};
+use crate::scenario::{Violation, Scope};
 use crate::system::search_state::initial_monitors;
 use crate::system::untyped::{AnyInvariant, AnyScenario, AnyStep};
 use crate::system::{SearchState, Start};
@@ -28,14 +28,14 @@ const UNCONFIRMED_DRIFT: &str = "a run does not recover, but may need timers to 
                                  delays, and the search with exact delays has not finished: ";
 
 /// A violation, with the steps from the end of the prefix to the state in which faults stop.
-type Witness = (Failure, Vec<AnyStep>);
+type Witness = (Violation, Vec<AnyStep>);
 
 /// The results for the recovery invariants.
 #[derive(Default)]
 pub(super) struct RecoveryResults {
     pub(super) found: Vec<Witness>,
     /// The violations that were set aside.
-    pub(super) known: Vec<Failure>,
+    pub(super) known: Vec<Violation>,
     /// The invariants that hold, each with the most timeouts that recovery takes.
     pub(super) within: Vec<(&'static str, u32)>,
     /// What was shown of each `recovers` and `converges` invariant that holds, and under which

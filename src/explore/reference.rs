@@ -8,18 +8,14 @@ use std::collections::BTreeSet;
 use indexmap::IndexSet;
 use rustc_hash::FxBuildHasher;
 
-use crate::explore::findings::{
-    self, Findings, Parent, Search, SearchEnd, Weights, explore_via_waypoints,
-};
+use crate::explore::findings::{self, Findings, Parent, Search, SearchEnd, Weights, explore_via_waypoints};
 use crate::explore::{Exploration, Limits, SearchStats};
 use crate::observer::Observer;
 use crate::protocol::{Chooser, Protocol, Step};
 use crate::recovery::{Origin, OriginVisitor};
-use crate::scenario::{Bound, DETERMINISTIC, Failure, Scenario};
+use crate::scenario::{Bound, DETERMINISTIC, Violation, Scenario};
 use crate::system::untyped::{AnyNode, AnyOutbox, AnyProtocol, AnyScenario, AnyStep, typed_steps};
-use crate::system::{
-    Answer, LastStep, Observations, SearchState, Start, Unaccepted, UnchangedMonitors,
-};
+use crate::system::{Answer, LastStep, Observations, SearchState, Start, Unaccepted, UnchangedMonitors};
 
 /// Each transition copies a global state, which outweighs all else.
 pub(super) const WEIGHTS: Weights = Weights { transition: 20, state: 0 };
@@ -221,7 +217,7 @@ impl ReferenceSearch<'_> {
         }
 
         let mut parent = Parent { state: index as u32, successor: 0 };
-        let is_impurity = |(found, _): &(Failure, _)| found.invariant == DETERMINISTIC;
+        let is_impurity = |(found, _): &(Violation, _)| found.invariant == DETERMINISTIC;
         for act in acts {
             // The first outcome of each handler is computed twice, until one has differed.
             let mut check_purity =
@@ -233,7 +229,7 @@ impl ReferenceSearch<'_> {
                 {
                     let mut trace = self.trace_to(index);
                     trace.push(act.clone());
-                    self.findings.found.push((Failure::of_nondeterminism(&act, &mismatch), trace));
+                    self.findings.found.push((Violation::of_nondeterminism(&act, &mismatch), trace));
                 }
                 self.check_and_store(parent, depth + 1, &step, next, &observations);
                 parent.successor += 1;

@@ -4,7 +4,7 @@ use crate::explore::mapped_steps::MappedSteps;
 use crate::protocol::node::try_user_code;
 use crate::protocol::watchdog::{Call, Cause};
 use crate::protocol::{NodeId, Protocol, StateExpander, StateList, StoredStates};
-use crate::scenario::{Failure, Scope};
+use crate::scenario::{Violation, Scope};
 use crate::system::SearchState;
 use crate::system::untyped::{AnyInvariant, AnyScenario};
 
@@ -145,7 +145,7 @@ impl<'a> TransitionWorker<'a> {
         targets_from: Option<usize>,
         steps: &mut MappedSteps,
         unchanged: &mut Vec<usize>,
-    ) -> Vec<(Failure, usize)> {
+    ) -> Vec<(Violation, usize)> {
         let node = self.current.world.nodes[0].make_mut().state.as_any_mut();
         self.expander.read(stored.list(), stored.offset(index), node);
         steps.start_from(self.scenario, &self.current);

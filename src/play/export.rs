@@ -9,7 +9,7 @@ use super::{Detail, LONG_RUN, Menu, Play, PlayPosition, Recording, page::PAGE};
 use crate::counterexample::{Counterexample, FoundBy};
 use crate::explain::Timeline;
 use crate::protocol::{Act, Links};
-use crate::scenario::{Failure, InvariantKind};
+use crate::scenario::{Violation, InvariantKind};
 use crate::shrink::Minimality;
 use crate::system::untyped::{AnyInvariant, AnyStep};
 use crate::system::{LastStep, LivenessViolation, SearchState};
@@ -95,16 +95,16 @@ impl Play {
                 Some((steps.len(), self.liveness_violation(&steps, &state, is_suspect)?))
             }),
         };
-        let (length, violation) = ends.unwrap_or((steps.len(), Failure::none()));
+        let (length, violation) = ends.unwrap_or((steps.len(), Violation::none()));
         steps.truncate(length);
         self.file([&self.start_steps[..], &steps].concat(), violation)
     }
 
     /// Returns the first violation of each invariant with the number of its step, and the last state.
-    fn first_violations(&self, steps: &[AnyStep]) -> (Vec<(usize, Failure)>, SearchState) {
+    fn first_violations(&self, steps: &[AnyStep]) -> (Vec<(usize, Violation)>, SearchState) {
         let mut state = self.initial_state(&self.scenario);
         let mut out = self.scenario.outbox();
-        let mut violations: Vec<(usize, Failure)> = Vec::new();
+        let mut violations: Vec<(usize, Violation)> = Vec::new();
         for taken in 0..=steps.len() {
             if let Some(step) = taken.checked_sub(1).and_then(|last| steps.get(last)) {
                 state.take(&self.scenario, step, &mut out);
@@ -119,7 +119,7 @@ impl Play {
     }
 
     /// Serializes the steps as a counterexample file, if the protocol is serializable.
-    pub(super) fn file(&self, mut steps: Vec<AnyStep>, violation: Failure) -> Option<String> {
+    pub(super) fn file(&self, mut steps: Vec<AnyStep>, violation: Violation) -> Option<String> {
         // A run that does not recover shows its losses. On set links they change nothing, and files
         // have none.
         if self.scenario.links == Links::Set {
@@ -137,7 +137,7 @@ impl Play {
         steps: &[AnyStep],
         state: &SearchState,
         is_suspect: &dyn Fn(&str) -> bool,
-    ) -> Option<Failure> {
+    ) -> Option<Violation> {
         let trace = [&self.start_steps[..], steps].concat();
         self.scenario.invariants.iter().filter(|it| is_suspect(it.name)).find_map(|invariant| {
             let name = Some(invariant.name);

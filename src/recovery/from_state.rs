@@ -3,10 +3,8 @@
 use crate::protocol::cuts::Cuts;
 use crate::recovery::interned::InFlightFate;
 use crate::recovery::sampling::Sample;
-use crate::recovery::{
-    FEW_STATES, FIRST_ANALYSIS, FailingRun, Origin, OriginResult, Recovery, SHORTENING_STATES,
-};
-use crate::scenario::Failure;
+use crate::recovery::{FEW_STATES, FIRST_ANALYSIS, FailingRun, Origin, OriginResult, Recovery, SHORTENING_STATES};
+use crate::scenario::Violation;
 use crate::system::SearchState;
 use crate::system::untyped::{AnyInvariant, AnyScenario};
 use crate::util::lists::SharedSort;
@@ -44,7 +42,7 @@ impl SearchState {
         &self,
         scenario: &AnyScenario,
         name: Option<&str>,
-    ) -> Option<(Failure, FailingRun)> {
+    ) -> Option<(Violation, FailingRun)> {
         let invariant = scenario.find_invariant(name?)?;
         let (mut cases, origin) = (self.viable_cuts(scenario, invariant), Origin::State(self));
         let recovery = |cuts: &Cuts| Recovery::new(scenario, invariant, *cuts);
@@ -67,7 +65,7 @@ impl SearchState {
         &self,
         scenario: &AnyScenario,
         name: Option<&str>,
-    ) -> Result<Option<Failure>, Undecided> {
+    ) -> Result<Option<Violation>, Undecided> {
         self.sample_failure_within(scenario, name, SHORTENING_STATES)
     }
 
@@ -77,7 +75,7 @@ impl SearchState {
         &self,
         scenario: &AnyScenario,
         name: Option<&str>,
-    ) -> Result<Option<Failure>, Undecided> {
+    ) -> Result<Option<Violation>, Undecided> {
         self.sample_failure_within(scenario, name, FEW_STATES)
     }
 
@@ -86,7 +84,7 @@ impl SearchState {
         scenario: &AnyScenario,
         name: Option<&str>,
         max: usize,
-    ) -> Result<Option<Failure>, Undecided> {
+    ) -> Result<Option<Violation>, Undecided> {
         let Some(invariant) = name.and_then(|name| scenario.find_invariant(name)) else {
             return Ok(None);
         };

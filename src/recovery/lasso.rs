@@ -12,7 +12,7 @@ use crate::recovery::loops::{LoopSummary, Recoverability, components_within};
 use crate::recovery::terms::PartId;
 use crate::recovery::timing::TimerModel;
 use crate::scenario::failure::{Loss, Unrecovering};
-use crate::scenario::{Failure, Reason};
+use crate::scenario::{Violation, Reason};
 use crate::system::untyped::{AnyScenario, AnyStep, AnyWorld};
 use crate::util::graph::shortest_path;
 use crate::util::lists::collect_by_insert;
@@ -119,7 +119,7 @@ impl FailingRun {
     }
 
     /// Returns the failure of `invariant` that this run shows.
-    pub(crate) fn failure(&self, scenario: &AnyScenario, invariant: &str) -> Failure {
+    pub(crate) fn failure(&self, scenario: &AnyScenario, invariant: &str) -> Violation {
         let ending = match self.loop_start {
             None => "a run ends".to_string(),
             Some(loop_start) => {
@@ -129,7 +129,7 @@ impl FailingRun {
                 format!("a run {loops} forever ({cycle}){relapses}")
             }
         };
-        Failure::of(scenario, invariant, self.reason.clone()).after(Unrecovering {
+        Violation::because(invariant, self.reason.clone()).after(Unrecovering {
             cuts: self.cuts,
             loss: if self.dropped > 0 { Loss::Messages(self.dropped) } else { Loss::None },
             ending: Some(ending),

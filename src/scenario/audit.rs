@@ -7,7 +7,7 @@ use crate::protocol::runtime::RuntimeFault;
 use crate::protocol::{Node, NodeId, Nodes, Protocol, Span};
 use crate::scenario::text::intern;
 use crate::scenario::verdict::Omission;
-use crate::scenario::{Failure, Goal, NO_PANIC, Scenario};
+use crate::scenario::{Violation, Goal, NO_PANIC, Scenario};
 use crate::util::words::pluralize;
 
 /// Observes one simulated run, and decides its progress goal and its [audited](Goal::audited) goals.
@@ -51,12 +51,12 @@ impl KnownViolation {
     pub(crate) fn find<'a, P: Protocol>(
         known: impl IntoIterator<Item = &'a KnownViolation>,
         scenario: &Scenario<P>,
-        found: &Failure,
+        found: &Violation,
     ) -> Option<&'a KnownViolation> {
         known.into_iter().find(|known| known.matches(scenario, found))
     }
 
-    fn matches<P: Protocol>(&self, scenario: &Scenario<P>, found: &Failure) -> bool {
+    fn matches<P: Protocol>(&self, scenario: &Scenario<P>, found: &Violation) -> bool {
         // A panic during recovery violates the property that was being checked.
         let is_property = found.invariant == self.invariant
             || found.is_handler_panic() && self.invariant == NO_PANIC;

@@ -6,7 +6,7 @@ use std::fmt;
 use serde::Serialize;
 
 use crate::protocol::{ClientId, Span};
-use crate::scenario::Failure;
+use crate::scenario::Violation;
 use crate::scenario::bounds::Assumption;
 use crate::scenario::unreplayable::UnreplayableRun;
 use crate::scenario::verdict::Omission;
@@ -56,7 +56,7 @@ pub struct Facts {
     /// A run that has failed, but that no replay repeats.
     pub unreplayable_run: Option<UnreplayableRun>,
     /// The first occurrence in a search of each violation that the check has set aside.
-    pub(crate) known: Vec<Failure>,
+    pub(crate) known: Vec<Violation>,
     /// The omissions of recovery that a limit or the observer has caused, and not an undecided run.
     pub(crate) stopped_recovery: Vec<Omission>,
 }

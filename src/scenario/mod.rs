@@ -74,12 +74,10 @@ mod closures;
 pub(crate) use crate::util::function_id::FunctionId;
 pub(crate) use budget::{Bound, BudgetUsage, Faults, TimerBound};
 pub(crate) use clients::EventUse;
-pub(crate) use failure::{CheckResult, Failure, Reason, Violation};
+pub(crate) use failure::{CheckResult, Violation, Reason};
 pub(crate) use guards::InputGuard;
 pub(crate) use incremental::CheckFactory;
-pub(crate) use invariant::{
-    DETERMINISTIC, Invariant, InvariantKind, MonitorState, NO_PANIC, NodesFn, Scope,
-};
+pub(crate) use invariant::{DETERMINISTIC, Invariant, InvariantKind, MonitorState, NO_PANIC, NodesFn, Scope};
 pub(crate) use recovery::RecoveryRules;
 pub(crate) use refinement::{AbstractState, RefinementKind};
 pub(crate) use simulation::{FaultKinds, Operations, SampledOperation, SimulationConfig};
@@ -184,11 +182,6 @@ impl<P: Protocol> Scenario<P> {
             Id::Node(node) => Some(self.node_name(NodeId::at(node))),
             Id::Client(_) => self.client_name(id),
         })
-    }
-
-    /// Returns the reason of a violation as reports show it.
-    pub(crate) fn reason_of(&self, violation: &Violation) -> String {
-        Failure::from_violation(self, violation).describe(self)
     }
 
     /// Replaces the client ids in `text` with their [names](Protocol::client_name).

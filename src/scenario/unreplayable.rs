@@ -4,7 +4,7 @@
 use std::fmt;
 
 use crate::protocol::{Protocol, Step};
-use crate::scenario::{Failure, Scenario, Violation};
+use crate::scenario::{Violation, Scenario};
 use crate::util::columns::folded;
 
 const REMEDY: &str = "take random numbers and time from the outbox, and replace hash maps \
@@ -39,7 +39,7 @@ pub struct UnreplayableRun {
 impl UnreplayableRun {
     pub(crate) fn new<P: Protocol>(
         scenario: &Scenario<P>,
-        failure: &Failure,
+        failure: &Violation,
         steps: &[Step<P>],
     ) -> UnreplayableRun {
         let violation = failure.to_described(scenario);

@@ -3,7 +3,7 @@
 //! A replay takes any enabled step. So without these rules, a trace could lose the request that
 //! opens a file, and blame the protocol for the write that follows.
 
-use crate::scenario::{DETERMINISTIC, Failure};
+use crate::scenario::{DETERMINISTIC, Violation};
 use crate::shrink::faults::ExtraFaults;
 use crate::shrink::requests::Requests;
 use crate::shrink::search::is_recovery;
@@ -36,7 +36,7 @@ impl Allowed {
     pub(super) fn of(
         scenario: &AnyScenario,
         trace: &[AnyStep],
-        violation: &Failure,
+        violation: &Violation,
         source: Source<'_>,
     ) -> Allowed {
         // Programs have the rules of `costly`, and a nondeterministic handler does not repeat.
@@ -70,7 +70,7 @@ impl Allowed {
         self,
         scenario: &AnyScenario,
         trace: &[AnyStep],
-        violation: &Failure,
+        violation: &Violation,
     ) -> bool {
         self.requests.is_none_or(|requests| requests.are_in_order(scenario, trace))
             && self.faults.first_forbidden(scenario, trace).is_none()
@@ -86,7 +86,7 @@ impl Allowed {
 ///
 /// This is the only number of a fault budget that a simulation obeys. A run in which nodes come
 /// back may exceed it until faults stop.
-fn max_down(scenario: &AnyScenario, trace: &[AnyStep], violation: &Failure) -> Option<usize> {
+fn max_down(scenario: &AnyScenario, trace: &[AnyStep], violation: &Violation) -> Option<usize> {
     let stay_down = if is_recovery(scenario, &violation.invariant) {
         scenario.faults.restarts == 0
     } else {
@@ -97,7 +97,7 @@ fn max_down(scenario: &AnyScenario, trace: &[AnyStep], violation: &Failure) -> O
 }
 
 /// Returns whether at most the last step leaves the state constraint. Faults stop only within it.
-fn is_constrained(scenario: &AnyScenario, trace: &[AnyStep], violation: &Failure) -> bool {
+fn is_constrained(scenario: &AnyScenario, trace: &[AnyStep], violation: &Violation) -> bool {
     if !scenario.has_constraint() {
         return true;
     }

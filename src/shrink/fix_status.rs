@@ -6,12 +6,10 @@ use serde::Serialize;
 
 use crate::protocol::{Chooser, Node, Protocol};
 use crate::recovery::Undecided;
-use crate::scenario::{BudgetUsage, Failure, Faults, InvariantKind};
+use crate::scenario::{BudgetUsage, Violation, Faults, InvariantKind};
 use crate::shrink::lenient::{DebugCache, Replayer, RewriteStrategy, adapt_step};
 use crate::shrink::search::within_budget_of;
-use crate::system::replay::{
-    ReplayDivergence, replay_with, sample_step, step_in_place, without_monitors,
-};
+use crate::system::replay::{ReplayDivergence, replay_with, sample_step, step_in_place, without_monitors};
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
 use crate::system::{LastStep, SearchState, Start};
@@ -220,7 +218,7 @@ pub(crate) fn walk_near(
     invariant: &str,
     runs: u64,
     counts: &dyn Fn(&[AnyStep]) -> bool,
-) -> Result<Option<(Vec<AnyStep>, Failure)>, Undecided> {
+) -> Result<Option<(Vec<AnyStep>, Violation)>, Undecided> {
     let start = Start::of_trace(scenario, steps);
     if let Some(found) = start.state.sample_failure(scenario, Some(invariant))? {
         return Ok(Some((start.steps, found)));

@@ -3,7 +3,7 @@
 
 use crate::scenario::DETERMINISTIC;
 use crate::scenario::audit::KnownViolation;
-use crate::scenario::failure::Failure;
+use crate::scenario::failure::Violation;
 use crate::scenario::failure::identity::Identity;
 use crate::system::untyped::AnyScenario;
 
@@ -21,7 +21,7 @@ impl FailureKind {
     /// Returns the kind of `failure`. `known` adds to the scenario's known violations.
     pub(crate) fn of(
         scenario: &AnyScenario,
-        failure: &Failure,
+        failure: &Violation,
         known: &[KnownViolation],
     ) -> FailureKind {
         let known = [scenario.known_violations(), known].concat();
@@ -33,7 +33,7 @@ impl FailureKind {
         }
     }
 
-    pub(crate) fn includes(&self, scenario: &AnyScenario, found: &Failure) -> bool {
+    pub(crate) fn includes(&self, scenario: &AnyScenario, found: &Violation) -> bool {
         // A nondeterministic handler gives a different reason each time.
         found.invariant == self.invariant
             && (self.invariant == DETERMINISTIC

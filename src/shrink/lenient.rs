@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use crate::protocol::{Data, Envelope, NodeId};
-use crate::scenario::Failure;
+use crate::scenario::Violation;
 use crate::shrink::kind::FailureKind;
 use crate::shrink::search::is_recovery;
 use crate::system::starts::initial_step_count;
@@ -124,7 +124,7 @@ pub(super) fn fails(
     steps: &[AnyStep],
     kind: &FailureKind,
     replayer: &mut Replayer<'_>,
-) -> Option<(Vec<AnyStep>, Failure)> {
+) -> Option<(Vec<AnyStep>, Violation)> {
     let start = Start::of_trace(scenario, steps);
     let rest = &steps[initial_step_count(steps)..];
     if start.state.panicked.is_some() {
@@ -145,7 +145,7 @@ pub(super) fn fails_from(
     steps: &[AnyStep],
     kind: &FailureKind,
     replayer: &mut Replayer<'_>,
-) -> Option<(Vec<AnyStep>, Failure)> {
+) -> Option<(Vec<AnyStep>, Violation)> {
     let is_recovery = is_recovery(scenario, &kind.invariant);
     let stride = steps.len() / RECOVERY_CHECKS + 1;
     let mut steps = steps.iter();
@@ -177,7 +177,7 @@ pub(super) fn fails_from(
 
 /// What a state means for a candidate.
 pub(super) enum Judgement {
-    Fails(Failure),
+    Fails(Violation),
     /// A strict replay would end here, with a violation of another kind.
     FailsOtherwise,
     Continues,

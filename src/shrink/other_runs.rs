@@ -9,7 +9,7 @@ use crate::scenario::audit::KnownViolation;
 use crate::shrink::Effort;
 use crate::shrink::kind::FailureKind;
 use crate::shrink::step_budget::poll_cost;
-use crate::simulate::FailedRun;
+use crate::simulate::Failure;
 use crate::simulate::campaign::sequel::{Sequel, SequelLimits};
 use crate::system::untyped::AnyScenario;
 
@@ -22,13 +22,13 @@ const STEPS: u64 = 1_000_000;
 /// Returns the shortest of the next failures of that kind, and adds the rounds to `tries`.
 pub(crate) fn shortest_other_run(
     scenario: &AnyScenario,
-    (sequel, first): (&Sequel, &FailedRun),
+    (sequel, first): (&Sequel, &Failure),
     known: &[KnownViolation],
     (steps, tries): (usize, &mut u64),
     effort: Effort,
     observer: &mut dyn Observer,
-) -> Option<FailedRun> {
-    let kind = FailureKind::of(scenario, &first.failure(scenario), known);
+) -> Option<Failure> {
+    let kind = FailureKind::of(scenario, &first.violation, known);
     let limits = SequelLimits {
         rounds: effort.runs.min(effort.tries.saturating_sub(*tries)),
         polls: STEPS / poll_cost(scenario, &kind.invariant),

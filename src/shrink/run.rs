@@ -11,9 +11,9 @@ use proptest::strategy::ValueTree;
 use crate::observer::{GRACE, Observer};
 use crate::protocol::{Protocol, Span};
 use crate::scenario::audit::KnownViolation;
-use crate::scenario::{Failure, Scenario, Violation};
+use crate::scenario::{Violation, Scenario};
 use crate::shrink::{EarlyStop, Effort, Minimality, Origin, Shrinkable, Shrinker, Stage, costly};
-use crate::simulate::{FailedRun, Plan, PlanTree, Rerun, RunId, RunKey, StallKind, TimedFault};
+use crate::simulate::{Failure, Plan, PlanTree, Rerun, RunId, RunKey, StallKind, TimedFault};
 use crate::system::untyped::{AnyProtocol, AnyScenario};
 
 /// A shrunk run, with statistics.
@@ -58,7 +58,7 @@ pub(crate) fn shrink(
 pub(crate) fn shrink_confirmed(
     scenario: &AnyScenario,
     run: Rerun,
-    violation: Failure,
+    violation: Violation,
     known: &[KnownViolation],
     effort: Effort,
     observer: &mut dyn Observer,
@@ -97,7 +97,7 @@ pub(crate) fn shrink_confirmed(
     ShrunkRun {
         scenario: shrinker.scenario,
         run: shrinker.failing,
-        violation: shrinker.violation.to_violation(),
+        violation: shrinker.violation.clone(),
         minimality,
         before,
         tries: shrinker.tries,
@@ -118,7 +118,7 @@ impl Shrinkable for Rerun {
         shrinker.attempt(smaller, plan)
     }
 
-    fn take(shrinker: &mut Shrinker<'_, Self>, smaller: &AnyScenario, run: FailedRun) -> bool {
+    fn take(shrinker: &mut Shrinker<'_, Self>, smaller: &AnyScenario, run: Failure) -> bool {
         let failing = Rerun::failing(
             smaller,
             &run.plan,
@@ -207,7 +207,7 @@ impl Shrinker<'_, Rerun> {
     }
 
     /// Keeps a failing run. If the current run is stuck, the new one must be stuck too.
-    fn keep(&mut self, scenario: &AnyScenario, (run, violation): (Rerun, Failure)) -> bool {
+    fn keep(&mut self, scenario: &AnyScenario, (run, violation): (Rerun, Violation)) -> bool {
         if !self.kind.includes(scenario, &violation) {
             return false;
         }

@@ -5,14 +5,14 @@ use std::time::Duration;
 use splitbrain_invariants::interrupt::abandon;
 
 use crate::observer::{Observer, Progress};
-use crate::scenario::Failure;
+use crate::scenario::Violation;
 use crate::scenario::audit::KnownViolation;
 use crate::shrink::allowed::Allowed;
 use crate::shrink::kind::FailureKind;
 use crate::shrink::lenient::DebugCache;
 use crate::shrink::step_budget::{Metered, StepBudget};
 use crate::shrink::{EarlyStop, Effort, Minimality, Stage, costly};
-use crate::simulate::FailedRun;
+use crate::simulate::Failure;
 use crate::system::untyped::{AnyScenario, AnyStep, Value};
 
 /// Something that can be shrunk: a trace or a run.
@@ -25,14 +25,14 @@ pub(super) trait Shrinkable: Sized {
     fn try_fewer_nodes(shrinker: &mut Shrinker<'_, Self>, smaller: &AnyScenario) -> bool;
 
     /// Keeps `run`, from a smaller cluster, if it fails in the same way. Returns whether it does.
-    fn take(shrinker: &mut Shrinker<'_, Self>, smaller: &AnyScenario, run: FailedRun) -> bool;
+    fn take(shrinker: &mut Shrinker<'_, Self>, smaller: &AnyScenario, run: Failure) -> bool;
 }
 
 /// The state of shrinking.
 pub(super) struct Shrinker<'a, F> {
     pub(super) scenario: AnyScenario,
     pub(super) failing: F,
-    pub(super) violation: Failure,
+    pub(super) violation: Violation,
     pub(super) kind: FailureKind,
     pub(super) allowed: Allowed,
     /// Cached `Debug` output of messages.
@@ -54,7 +54,7 @@ impl<'a, F: Shrinkable> Shrinker<'a, F> {
     pub(super) fn new(
         scenario: &AnyScenario,
         failing: F,
-        violation: Failure,
+        violation: Violation,
         known: &[KnownViolation],
         effort: Effort,
         observer: &'a mut dyn Observer,
@@ -165,7 +165,7 @@ impl<'a, F: Shrinkable> Shrinker<'a, F> {
     }
 
     /// Continues with a candidate that was seen to fail.
-    pub(super) fn accept(&mut self, failing: F, violation: Failure) {
+    pub(super) fn accept(&mut self, failing: F, violation: Violation) {
         self.failing = failing;
         self.violation = violation;
     }

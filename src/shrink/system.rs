@@ -7,7 +7,7 @@ use crate::shrink::{Origin, Shrinkable, Shrinker, TraceShrinker};
 use crate::simulate::RunKey;
 use crate::simulate::campaign::{self, Extras};
 use crate::simulate::run::PreparedScenario;
-use crate::simulate::{Campaign, FailedRun, Plans, Preset, Sampler, record, simulate};
+use crate::simulate::{Campaign, Failure, Plans, Preset, Sampler, record, simulate};
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
 
@@ -99,8 +99,8 @@ impl Shrinkable for Vec<AnyStep> {
         })
     }
 
-    fn take(shrinker: &mut Shrinker<'_, Self>, _: &AnyScenario, run: FailedRun) -> bool {
-        let failure = run.failure(&shrinker.scenario);
+    fn take(shrinker: &mut Shrinker<'_, Self>, _: &AnyScenario, run: Failure) -> bool {
+        let failure = run.violation.clone();
         let fails = run.replays && shrinker.kind.includes(&shrinker.scenario, &failure);
         if fails {
             if shrinker.scenario.has_random_inputs() {

@@ -4,17 +4,14 @@ use crate::explore::order::minimize_switches;
 use crate::observer::{GRACE, Observer};
 use crate::scenario::audit::KnownViolation;
 use crate::scenario::sampled_inputs::{SampledInput, search_inputs};
-use crate::scenario::{DETERMINISTIC, Failure, NO_PANIC};
+use crate::scenario::{DETERMINISTIC, Violation, NO_PANIC};
 use crate::shrink::Origin;
 use crate::shrink::allowed::Allowed;
 use crate::shrink::faults::ExtraFaults;
 use crate::shrink::fix_status::may_depend_on_samples;
 use crate::shrink::lenient::{self, DebugCache, Replayer, RewriteStrategy};
 use crate::shrink::requests::{Requests, Substitute};
-use crate::shrink::{
-    EarlyStop, Effort, Minimality, SHORT_TRACE, Shrinker, Shrunk, TraceShrinker, costly, edits,
-    search, steps, system, ticks, values, windows,
-};
+use crate::shrink::{EarlyStop, Effort, Minimality, SHORT_TRACE, Shrinker, Shrunk, TraceShrinker, costly, edits, search, steps, system, ticks, values, windows};
 use crate::simulate::RunKey;
 use crate::simulate::run::PreparedScenario;
 use crate::system::replay::replayed;
@@ -22,7 +19,7 @@ use crate::system::starts::initial_step_count;
 use crate::system::untyped::Value;
 use crate::system::untyped::recipes::Recipe;
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
-use crate::system::{LivenessViolation, Replayed};
+use crate::system::{LivenessViolation, Replay};
 
 /// The number of steps above which kinds of step and rounds of requests are removed first.
 const LATE_FAILURE: usize = 500;
@@ -45,7 +42,7 @@ pub(crate) enum Source<'a> {
 struct InOrder {
     requests: Requests,
     trace: Vec<AnyStep>,
-    violation: Failure,
+    violation: Violation,
     reserved: u64,
 }
 
@@ -79,9 +76,9 @@ pub(crate) fn shrink_trace(
     let result = observer.interrupt(GRACE).run(|| replayed(scenario, trace, Some(invariant)));
     let (steps, violation) =
         match result.map_err(|why| format!("its replay was interrupted: {why}"))? {
-            Replayed::Fails { steps, failure } => (steps, failure),
-            Replayed::RanToEnd => return Err(format!("the trace does not break `{invariant}`")),
-            Replayed::Diverges(divergence) => {
+            Replay::Breaks { steps, violation: failure } => (steps, failure),
+            Replay::RanToEnd => return Err(format!("the trace does not break `{invariant}`")),
+            Replay::WentAnotherWay(divergence) => {
                 return Err(format!(
                     "step {} of the trace ({}) cannot happen: {}",
                     divergence.at + 1,
@@ -154,7 +151,7 @@ pub(crate) fn shrink_trace(
 
     // A simulated run may give another reason than a replay, which is the one that a file must record.
     if search::is_recovery(scenario, invariant) && shrinker.failing != trace {
-        let replay = || replayed(&shrinker.scenario, &shrinker.failing, Some(invariant)).failure();
+        let replay = || replayed(&shrinker.scenario, &shrinker.failing, Some(invariant)).violation();
         if let Ok(Some(failure)) = shrinker.observer.interrupt(GRACE).run(replay) {
             shrinker.violation = failure;
         }
@@ -163,7 +160,7 @@ pub(crate) fn shrink_trace(
         // Restore the invariants and goals that shrinking removed.
         scenario: scenario.with_nodes(shrinker.scenario.nodes),
         trace: shrinker.failing,
-        violation: shrinker.violation.to_violation(),
+        violation: shrinker.violation.clone(),
         minimality,
         before: trace.len(),
         tries: shrinker.tries,
@@ -360,14 +357,14 @@ impl TraceShrinker<'_> {
     ///
     /// The result within the trace's own budget does not count. What happens after faults stop
     /// depends on whether restarts are allowed and on the client scripts.
-    pub(super) fn violation_of(&self, trace: &[AnyStep]) -> Option<Failure> {
+    pub(super) fn violation_of(&self, trace: &[AnyStep]) -> Option<Violation> {
         match replayed(&self.scenario, trace, Some(&self.violation.invariant)) {
-            Replayed::Fails { steps, failure: violation } => (steps == trace.len()
+            Replay::Breaks { steps, violation: violation } => (steps == trace.len()
                 && self.kind.includes(&self.scenario, &violation)
                 && self.allowed.includes(&self.scenario, trace, &violation)
                 && self.is_realistic(&self.scenario, trace, &violation))
             .then_some(violation),
-            Replayed::RanToEnd | Replayed::Diverges(_) => None,
+            Replay::RanToEnd | Replay::WentAnotherWay(_) => None,
         }
     }
 

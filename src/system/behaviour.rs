@@ -9,7 +9,7 @@ use crate::protocol::adapters::usage::AdapterUse;
 use crate::protocol::node::try_user_code;
 use crate::protocol::{FairAction, Panic, Protocol, StateExpander, StoredStates};
 use crate::scenario::verdict::Omission;
-use crate::scenario::{ClaimKind, Failure, Reason};
+use crate::scenario::{ClaimKind, Violation, Reason};
 use crate::system::labels::{LabelRows, LoopLabels, has_bit};
 use crate::system::replay::replay_all;
 use crate::system::starts::initial_step_count;
@@ -18,7 +18,7 @@ use crate::system::{ClaimLabels, Labeller, LastStep, SearchState, Start, real_lo
 
 /// The violation of a liveness property by a trace.
 pub(crate) struct LivenessViolation {
-    pub(crate) violation: Failure,
+    pub(crate) violation: Violation,
     /// The number of steps before the loop, including those that record initial choices. The loop
     /// is empty if the behaviour stutters. `None` if the check of the property panicked.
     pub(crate) prefix: Option<usize>,
@@ -55,7 +55,7 @@ impl LivenessViolation {
                 node.state.clone()
             });
         }
-        let violation = Failure::of(scenario, name, reason);
+        let violation = Violation::because(name, reason);
         Some(LivenessViolation { violation, prefix })
     }
 }

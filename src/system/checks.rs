@@ -4,9 +4,7 @@
 use crate::protocol::node::{scenario_error, try_user_code};
 use crate::protocol::{NodeId, Protocol, World};
 use crate::scenario::incremental::IncrementalCheck;
-use crate::scenario::{
-    CheckFactory, CheckResult, Failure, Invariant, MonitorState, Reason, Scenario, Scope,
-};
+use crate::scenario::{CheckFactory, CheckResult, Violation, Invariant, MonitorState, Reason, Scenario, Scope};
 use crate::system::CheckScope;
 use crate::system::convergence::check_converges;
 
@@ -135,7 +133,7 @@ pub(crate) fn check_invariant<P: Protocol>(
 pub(crate) fn violated_before_panic<P: Protocol>(
     scenario: &Scenario<P>,
     world: &World<P>,
-) -> Vec<Failure> {
+) -> Vec<Violation> {
     let mut found = Vec::new();
     if scenario.protocol.as_transitions().is_none() || world.nodes.len() < scenario.nodes {
         return found;
@@ -144,7 +142,7 @@ pub(crate) fn violated_before_panic<P: Protocol>(
         if invariant.reads_only_state
             && let Ok(Err(reason)) = try_user_code(|| evaluate(invariant, scenario, world, None))
         {
-            found.push(Failure::of(scenario, invariant.name, reason));
+            found.push(Violation::because(invariant.name, reason));
         }
     }
     found

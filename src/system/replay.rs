@@ -8,13 +8,9 @@ use rand_chacha::ChaCha8Rng;
 use crate::protocol::{Act, NodeId, Outbox, Panic, Protocol, Step};
 use crate::scenario::bounds::Assumption;
 use crate::scenario::rebuilding::rebuilding;
-use crate::scenario::{Bound, DETERMINISTIC, Failure, Faults, Scenario, TimerBound, Violation};
-use crate::system::starts::{
-    check_start_count, initial_step_count, system_start, system_start_count,
-};
-use crate::system::untyped::{
-    AnyOutbox, AnyProtocol, AnyScenario, AnyStep, typed_steps, untyped_steps,
-};
+use crate::scenario::{Bound, DETERMINISTIC, Violation, Faults, Scenario, TimerBound};
+use crate::system::starts::{check_start_count, initial_step_count, system_start, system_start_count};
+use crate::system::untyped::{AnyOutbox, AnyProtocol, AnyScenario, AnyStep, typed_steps, untyped_steps};
 use crate::system::{Answer, LastStep, LivenessViolation, SearchState, Start};
 use crate::util::lists::distinct;
 use crate::util::random::{Purpose, below, stream};
@@ -34,14 +30,6 @@ pub enum Replay<P: Protocol = AnyProtocol> {
     RanToEnd,
     /// A step was not enabled, so the system diverged from the trace.
     WentAnotherWay(Box<ReplayDivergence<P>>),
-}
-
-/// Like [`Replay`], in the engine's own terms.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) enum Replayed {
-    Fails { steps: usize, failure: Failure },
-    RanToEnd,
-    Diverges(Box<ReplayDivergence>),
 }
 
 /// The point at which a replay diverged from its trace.
@@ -70,15 +58,15 @@ pub fn replay<P: Protocol>(
     steps: &[Step<P>],
     invariant: Option<&str>,
 ) -> Replay<P> {
-    replayed(&scenario.erased(), &untyped_steps(steps), invariant).to_replay()
+    replayed(&scenario.erased(), &untyped_steps(steps), invariant).typed()
 }
 
-/// Like [`replay`], in the engine's own terms.
+/// Like [`replay`], for untyped steps.
 pub(crate) fn replayed(
     scenario: &AnyScenario,
     steps: &[AnyStep],
     invariant: Option<&str>,
-) -> Replayed {
+) -> Replay {
     replay_with(scenario, steps, invariant, &mut |_, _| {})
 }
 
@@ -88,9 +76,9 @@ pub(crate) fn replay_with(
     steps: &[AnyStep],
     invariant: Option<&str>,
     on_state: &mut dyn FnMut(Option<&AnyStep>, &SearchState),
-) -> Replayed {
+) -> Replay {
     let diverges = |at: usize, why, enabled| {
-        Replayed::Diverges(Box::new(ReplayDivergence { at, step: steps[at].clone(), why, enabled }))
+        Replay::WentAnotherWay(Box::new(ReplayDivergence { at, step: steps[at].clone(), why, enabled }))
     };
 
     let initial_steps = initial_step_count(steps);
@@ -103,7 +91,7 @@ pub(crate) fn replay_with(
     };
     on_state(None, &state);
     if let Some(failure) = state.failure(scenario, LastStep::start(&observations), invariant) {
-        return Replayed::Fails { steps: initial_steps, failure };
+        return Replay::Breaks { steps: initial_steps, violation: failure };
     }
 
     let mut out = scenario.outbox();
@@ -124,22 +112,22 @@ pub(crate) fn replay_with(
             let panic = repeated.take(scenario, step, &mut out).panicked;
             let second = handler_result(&repeated, step, panic.as_ref(), &out);
             if first != second {
-                let failure = Failure::of_nondeterminism(step, &first.diff(&second));
-                return Replayed::Fails { steps: index + 1, failure };
+                let failure = Violation::of_nondeterminism(step, &first.diff(&second));
+                return Replay::Breaks { steps: index + 1, violation: failure };
             }
         }
 
         let last = LastStep::at(step.node, panic.as_ref());
         if let Some(failure) = state.failure(scenario, last, invariant) {
-            return Replayed::Fails { steps: index + 1, failure };
+            return Replay::Breaks { steps: index + 1, violation: failure };
         }
     }
 
     // The trace may be a lasso. Otherwise faults stop at its end.
     let lasso = LivenessViolation::find(scenario, steps, invariant).map(|found| found.violation);
     match lasso.or_else(|| Some(state.recovery_violation(scenario, invariant)?.0)) {
-        Some(failure) => Replayed::Fails { steps: steps.len(), failure },
-        None => Replayed::RanToEnd,
+        Some(failure) => Replay::Breaks { steps: steps.len(), violation: failure },
+        None => Replay::RanToEnd,
     }
 }
 
@@ -148,10 +136,10 @@ pub(crate) fn replay_with(
 pub(crate) fn find_two_views(
     scenario: &AnyScenario,
     steps: &[AnyStep],
-) -> Option<(Failure, usize)> {
+) -> Option<(Violation, usize)> {
     let invariant = scenario.document_invariant()?.name;
     match replayed(&rebuilding(Cow::Borrowed(scenario)), steps, Some(invariant)) {
-        Replayed::Fails { steps, failure } if failure.has_two_views() => Some((failure, steps)),
+        Replay::Breaks { steps, violation: failure } if failure.has_two_views() => Some((failure, steps)),
         _ => None,
     }
 }
@@ -379,29 +367,23 @@ pub(crate) fn sample_step(
     }
 }
 
-impl Replayed {
-    pub(crate) fn failure(self) -> Option<Failure> {
+impl Replay {
+    pub(crate) fn violation(self) -> Option<Violation> {
         match self {
-            Replayed::Fails { failure, .. } => Some(failure),
-            Replayed::RanToEnd | Replayed::Diverges(_) => None,
+            Replay::Breaks { violation, .. } => Some(violation),
+            Replay::RanToEnd | Replay::WentAnotherWay(_) => None,
         }
     }
 
-    /// Returns the view of the released type.
-    pub(crate) fn to_replay<P: Protocol>(&self) -> Replay<P> {
+    /// Gives its steps their type.
+    pub(crate) fn typed<P: Protocol>(self) -> Replay<P> {
         match self {
-            Replayed::Fails { steps, failure } => {
-                Replay::Breaks { steps: *steps, violation: failure.to_violation() }
-            }
-            Replayed::RanToEnd => Replay::RanToEnd,
-            Replayed::Diverges(divergence) => {
-                let ReplayDivergence { at, step, why, enabled } = &**divergence;
-                Replay::WentAnotherWay(Box::new(ReplayDivergence {
-                    at: *at,
-                    step: typed_steps(std::slice::from_ref(step)).remove(0),
-                    why: why.clone(),
-                    enabled: typed_steps(enabled),
-                }))
+            Replay::Breaks { steps, violation } => Replay::Breaks { steps, violation },
+            Replay::RanToEnd => Replay::RanToEnd,
+            Replay::WentAnotherWay(divergence) => {
+                let ReplayDivergence { at, step, why, enabled } = *divergence;
+                let (step, enabled) = (typed_steps(&[step]).remove(0), typed_steps(&enabled));
+                Replay::WentAnotherWay(Box::new(ReplayDivergence { at, step, why, enabled }))
             }
         }
     }

@@ -4,15 +4,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::protocol::node::try_user_code;
-use crate::protocol::{
-    Act, Chooser, ClientId, Envelope, Links, Node, NodeId, Outbox, Panic, Panicked, Protocol, Step,
-    World,
-};
+use crate::protocol::{Act, Chooser, ClientId, Envelope, Links, Node, NodeId, Outbox, Panic, Panicked, Protocol, Step, World};
 use crate::scenario::invariant::{Goal, GoalCondition};
-use crate::scenario::{
-    Bound, BudgetUsage, Failure, Invariant, MonitorState, NO_PANIC, Reason, RefinementKind,
-    Scenario, Scope, Violation,
-};
+use crate::scenario::{Bound, BudgetUsage, Violation, Invariant, MonitorState, NO_PANIC, Reason, RefinementKind, Scenario, Scope};
 use crate::system::checks::{check_invariant, violated_before_panic};
 use crate::system::refinement::{observe_action, typed_action};
 use crate::system::starts::initial_step_count;
@@ -271,15 +265,15 @@ impl<P: Protocol> SearchState<P> {
     /// here, or `None` to check all nodes.
     pub fn violations(&self, scenario: &Scenario<P>, changed: Option<NodeId>) -> Vec<Violation> {
         let last = LastStep { node: changed, panic: None };
-        self.failures(scenario, last).iter().map(Failure::to_violation).collect()
+        self.failures(scenario, last)
     }
 
-    /// Like [`violations`](Self::violations), in the engine's own terms.
-    pub(crate) fn failures(&self, scenario: &Scenario<P>, last: LastStep<'_>) -> Vec<Failure> {
+    /// Like [`violations`](Self::violations), with the line of a panic in the last step.
+    pub(crate) fn failures(&self, scenario: &Scenario<P>, last: LastStep<'_>) -> Vec<Violation> {
         if let Some((node, panic)) = self.panic() {
             let panic = last.panic.cloned().unwrap_or(panic);
             let mut found = violated_before_panic(scenario, &self.world);
-            found.push(Failure::of_panic(&scenario.protocol, node, panic));
+            found.push(Violation::of_panic(&scenario.protocol, node, panic));
             return found;
         }
 
@@ -302,7 +296,7 @@ impl<P: Protocol> SearchState<P> {
         scenario: &Scenario<P>,
         last: LastStep<'_>,
         name: Option<&str>,
-    ) -> Option<Failure> {
+    ) -> Option<Violation> {
         let mut failures = self.failures(scenario, last).into_iter();
         let found = failures.find(|failure| name.is_none_or(|name| name == failure.invariant));
         found.or_else(|| {
@@ -313,11 +307,11 @@ impl<P: Protocol> SearchState<P> {
     }
 
     /// Returns whether this state reaches a goal on the nodes. The error is a panic of the goal.
-    pub(crate) fn reaches(&self, scenario: &Scenario<P>, goal: &Goal<P>) -> Result<bool, Failure> {
+    pub(crate) fn reaches(&self, scenario: &Scenario<P>, goal: &Goal<P>) -> Result<bool, Violation> {
         match &goal.condition {
             GoalCondition::Nodes(reached) if self.panicked.is_none() => {
                 try_user_code(|| reached(&scenario.protocol, &self.world.nodes))
-                    .map_err(|panic| Failure::of_goal_panic(panic.in_goal(goal.name)))
+                    .map_err(|panic| Violation::of_goal_panic(panic.in_goal(goal.name)))
             }
             GoalCondition::Nodes(_) | GoalCondition::Observed(_) => Ok(false),
         }
@@ -400,7 +394,7 @@ pub(crate) fn violations_of<P: Protocol>(
     world: &World<P>,
     monitors: &[MonitorState<P>],
     scope: CheckScope,
-) -> Vec<Failure> {
+) -> Vec<Violation> {
     let mut found = Vec::new();
     let mut monitors = monitors.iter();
     for invariant in &scenario.invariants {
@@ -414,7 +408,7 @@ pub(crate) fn violations_of<P: Protocol>(
             _ => check_invariant(invariant, scenario, world, scope.changed),
         };
         if let Err(reason) = result {
-            found.push(Failure::of(scenario, invariant.name, reason));
+            found.push(Violation::because(invariant.name, reason));
         }
     }
     found

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use crate::protocol::node::try_user_code;
 use crate::protocol::{Act, Chooser, Node, NodeId, Outbox, Panic, Protocol, Shared, Step, World};
-use crate::scenario::{BudgetUsage, Failure, Scenario};
+use crate::scenario::{BudgetUsage, Violation, Scenario};
 use crate::system::refinement::check_initial_state;
 use crate::system::search_state::initial_monitors;
 use crate::system::untyped::AnyProtocol;
@@ -179,7 +179,7 @@ impl<P: Protocol> Start<P> {
     }
 
     /// Returns the failures of this state, each with the choices that lead to it.
-    pub(crate) fn failures(&self, scenario: &Scenario<P>) -> Vec<(Failure, &[Step<P>])> {
+    pub(crate) fn failures(&self, scenario: &Scenario<P>) -> Vec<(Violation, &[Step<P>])> {
         let own = (&self.steps, self.observations.panicked.as_ref());
         let twins = self.twins.iter().map(|(steps, panic)| (steps, Some(panic)));
         let mut found = Vec::new();

@@ -401,7 +401,7 @@ fn add_known(finding: &mut FinishedFinding, known: &[Occurrences], scenario: &An
         facts.properties.retain(|(name, _)| *name != first.invariant);
         if !matches!(finding.verdict, Verdict::Violated { .. }) {
             let evidence =
-                Evidence { violation: Some(first.to_violation()), ..Evidence::default() };
+                Evidence { violation: Some(first.clone()), ..Evidence::default() };
             finding.verdict = evidence.verdict_in(scenario);
         }
     }

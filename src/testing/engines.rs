@@ -7,9 +7,7 @@ use crate::counterexample::finish::Given;
 use crate::explore::{Exploration, ExploreOptions};
 use crate::protocol::{Protocol, Saved};
 use crate::report::early_timeout::early_timeout_note;
-use crate::report::limitations::{
-    blocked_timers, drift_note, explored_facts, guard_note, pause_note, simulated_facts, stall_note,
-};
+use crate::report::limitations::{blocked_timers, drift_note, explored_facts, guard_note, pause_note, simulated_facts, stall_note};
 use crate::report::{explored_verdict, simulated_verdict};
 use crate::scenario::Scenario;
 use crate::scenario::facts::Note;
@@ -236,7 +234,7 @@ pub(super) fn from_simulation(
     // A known violation still fails `assert_holds`.
     let verdict_except_known = simulated_verdict(scenario, simulated);
     if let Some(first) = simulated.known.first() {
-        simulated.evidence.violation.get_or_insert_with(|| first.violation.to_violation());
+        simulated.evidence.violation.get_or_insert_with(|| first.violation.clone());
     }
     let verdict = simulated_verdict(scenario, simulated);
 

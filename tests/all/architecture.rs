@@ -181,7 +181,7 @@ fn only_one_function_derives_verdicts() {
 
 #[test]
 fn only_the_reader_of_format_1_parses_a_reason() {
-    const TEXT: &str = "src/counterexample/format1.rs";
+    const TEXT: &str = "src/scenario/failure/format1.rs";
     let folders = ["src", "cli/src", "async/src", "crates/summary/src", "examples/exercises/src"];
     let mut all = Vec::from_iter(folders.into_iter().flat_map(sources));
 
@@ -230,8 +230,8 @@ fn only_the_reader_of_format_1_parses_a_reason() {
     assert_eq!(with_parts(&all, &markers), [""; 0]);
     assert_eq!(
         with_parts(&all, &["format1::read"]),
-        ["src/counterexample/format.rs"],
-        "only the loader"
+        ["src/counterexample/format.rs", "src/simulate/campaign/format1.rs"],
+        "only the loaders"
     );
     assert_eq!(with_parts(&all, &["file.kind()"]), [""; 0], "use `file.failure(scenario)`");
 }

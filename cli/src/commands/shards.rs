@@ -9,7 +9,7 @@ use serde_json::json;
 use splitbrain::catalog::{AnyModel, Error, Request};
 use splitbrain::engine::{Observer, Progress};
 use splitbrain::internal::read;
-use splitbrain::simulate::{Campaign, CampaignState, DistinctFailure, RunId, Sampler};
+use splitbrain::simulate::{Campaign, CampaignState, RunId, Sampler};
 use splitbrain::{Evidence, Omission, Violation};
 
 use super::CheckOutput;
@@ -119,13 +119,14 @@ pub(super) fn run(
     let mut unchecked = unchecked_runs(&results, checks_progress);
     if session.runs_programs() && conflict.is_none() {
         // A shard does not replay its failures, and only one that repeats is a violation.
-        for kept in std::mem::take(&mut results.kept) {
+        for mut kept in std::mem::take(&mut results.kept) {
             let single = Campaign { first: kept.run, runs: 1, from: None, ..part.clone() };
             let mut watcher = Watcher::new(&title, &simulate.resources, session.progress)?;
             let report = model.simulate(request, &single, None, &mut watcher)?;
             match report.failure.filter(|failure| failure.run == kept.run) {
                 Some(failure) => {
-                    results.kept.push(DistinctFailure { reason: failure.reason, ..kept })
+                    kept.reason = failure.reason;
+results.kept.push(kept);
                 }
                 None => unchecked.push(format!(
                     "the failure of {} is not confirmed ({})",
@@ -180,8 +181,8 @@ pub(super) fn run(
     }
     page.row("why", &unchecked.join("; "));
     page.unwrapped_row("saved", &format!("{file_name}, for --merge"));
-    let first = results.kept.into_iter().next();
-    let failure = first.map(|kept| DistinctFailure { plan: None, counterexample: None, ..kept });
+    let mut failure = results.kept.into_iter().next();
+    failure.iter_mut().for_each(|kept| (kept.plan, kept.counterexample) = (None, None));
     let value = json!({
         "shard": shard, "first_run": part.first, "asked": part.runs, "runs": results.runs,
         "failures": results.failures, "failure": failure, "stopped": stopped,

@@ -18,7 +18,7 @@ use crate::shrink::FixStatus;
 use crate::shrink::fix_status::{has_cause, walk_near};
 use crate::shrink::requests::premature_input;
 use crate::simulate::Rerun;
-use crate::system::Replayed;
+use crate::system::Replay;
 use crate::system::replay::ReplayDivergence;
 use crate::system::untested::key_caveats;
 use crate::system::untyped::{AnyScenario, AnyStep};
@@ -77,19 +77,19 @@ pub(super) fn check_file(
 
 /// Replays a file. A failure of a simulation counts only if a simulation could still have it.
 #[inline]
-fn replay_repair(file: &Counterexample, restored: &AnyScenario) -> Replayed {
+fn replay_repair(file: &Counterexample, restored: &AnyScenario) -> Replay {
     let replay = file.replayed(restored);
-    let Replayed::Fails { steps, .. } = replay else { return replay };
+    let Replay::Breaks { steps, .. } = replay else { return replay };
     if let Some(stall) = &file.run {
         let is_repaired = stall.is_no_longer_stuck(restored, &file.invariant);
-        return if is_repaired { Replayed::RanToEnd } else { replay };
+        return if is_repaired { Replay::RanToEnd } else { replay };
     }
 
     match premature_input(restored, &file.steps) {
         Some(at) if at < steps && is_simulated(file) => {
             let (step, why) =
                 (file.steps[at].clone(), "its client waits for an answer".to_string());
-            Replayed::Diverges(Box::new(ReplayDivergence { at, step, why, enabled: Vec::new() }))
+            Replay::WentAnotherWay(Box::new(ReplayDivergence { at, step, why, enabled: Vec::new() }))
         }
         Some(_) | None => replay,
     }
@@ -104,8 +104,8 @@ impl FileCheck<'_> {
     #[inline]
     fn judge_replay(&mut self, restored: &AnyScenario) -> AnyScenario {
         let file = self.file;
-        if let Replayed::Fails { failure, .. } = &self.result.replay {
-            self.result.evidence.violation = Some(failure.to_violation());
+        if let Replay::Breaks { violation: failure, .. } = &self.result.replay {
+            self.result.evidence.violation = Some(failure.clone());
             self.result.add_drift_note(file, restored);
             return restored.clone();
         }
@@ -115,17 +115,17 @@ impl FileCheck<'_> {
             None => (self.result.replay.clone(), restored.clone()),
         };
         match replay {
-            Replayed::Fails { steps, failure } => {
+            Replay::Breaks { steps, violation: failure } => {
                 self.result.notes.push("that run has the file's bounds on scheduling".to_string());
                 self.confirm(file.ending_at(steps, &failure), &restored);
             }
-            Replayed::RanToEnd => {
+            Replay::RanToEnd => {
                 self.result.evidence.covered = "as saved".to_string();
                 if !self.fix.claims_repair {
                     self.result.notes.extend(file.former_cause(&restored));
                 }
             }
-            Replayed::Diverges(divergence) => {
+            Replay::WentAnotherWay(divergence) => {
                 let step = describe_step(&restored, &divergence.step, false);
                 let step = format!("step {} ({step})", file.step_number(divergence.at + 1));
                 let why = describe_refusal(&restored, &divergence.step, &divergence.why);
@@ -346,7 +346,7 @@ impl FileCheck<'_> {
             return self.lack_proof(why, ProofAdvice::default());
         }
 
-        let violation = failure.failure(scenario).to_violation();
+        let violation = failure.failure(scenario);
         match finish_again(failure, self.file, scenario, self.observer) {
             Ok(found) => self.result.add_failure(found.violation(), Some(found), self.file),
             Err(why) => self.result.omit(Omission::Unconfirmed { violation, why: why.to_string() }),

@@ -9,11 +9,11 @@ use crate::scenario::Violation;
 use crate::scenario::facts::Note;
 use crate::scenario::verdict::{Evidence, Omission};
 use crate::shrink::FixStatus;
-use crate::system::Replayed;
+use crate::system::Replay;
 use crate::system::untyped::AnyScenario;
 
 pub(crate) struct Judgement {
-    pub(crate) replay: Replayed,
+    pub(crate) replay: Replay,
     /// `None` if the replay decides, or if work is missing that no sample makes up for.
     pub(crate) status: Option<FixStatus>,
     pub(crate) evidence: Evidence,
@@ -28,7 +28,7 @@ pub(crate) struct Judgement {
 }
 
 impl Judgement {
-    pub(super) fn new(replay: Replayed) -> Judgement {
+    pub(super) fn new(replay: Replay) -> Judgement {
         let (evidence, notes, remarks) = Default::default();
         Judgement {
             replay,
@@ -67,7 +67,7 @@ impl Judgement {
     ) {
         let Violation { invariant, reason, .. } = &violation;
         let (steps, reason) = match &counterexample {
-            Some(found) => (found.file.steps_taken(), found.scenario.reason_of(&violation)),
+            Some(found) => (found.file.steps_taken(), violation.describe(&found.scenario)),
             None => (0, reason.clone()),
         };
         if *invariant == file.invariant || file.breaks_nothing() {

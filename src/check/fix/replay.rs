@@ -15,7 +15,7 @@ use crate::report::{Recheck, ReplayDetails, ReplayOutcome, ReplayReport};
 use crate::scenario::Scenario;
 use crate::scenario::verdict::Omission;
 use crate::shrink::FixStatus;
-use crate::system::Replayed;
+use crate::system::Replay;
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::AnyScenario;
 
@@ -116,20 +116,20 @@ impl ReplayReport {
             }
         }
         let invariant = match &replay {
-            Replayed::Fails { failure, .. } => &failure.invariant,
-            Replayed::RanToEnd | Replayed::Diverges(_) => &file.invariant,
+            Replay::Breaks { violation: failure, .. } => &failure.invariant,
+            Replay::RanToEnd | Replay::WentAnotherWay(_) => &file.invariant,
         };
         let invariant = invariant.clone();
-        let has_panicked = matches!(&replay, Replayed::Fails { failure, .. } if failure.is_panic());
+        let has_panicked = matches!(&replay, Replay::Breaks { violation: failure, .. } if failure.is_panic());
         let starts = initial_step_count(&file.steps);
         let outcome = match replay {
-            Replayed::Fails { steps, failure } => ReplayOutcome::Breaks {
+            Replay::Breaks { steps, violation: failure } => ReplayOutcome::Breaks {
                 after: steps.saturating_sub(starts),
                 as_recorded: file.is_as_recorded(steps, &failure),
                 reason: failure.describe(scenario),
             },
-            Replayed::RanToEnd => ReplayOutcome::RanToEnd,
-            Replayed::Diverges(divergence) => {
+            Replay::RanToEnd => ReplayOutcome::RanToEnd,
+            Replay::WentAnotherWay(divergence) => {
                 let describe = |step| describe_step(scenario, step, divergence.at < starts);
                 ReplayOutcome::WentAnotherWay {
                     at: (divergence.at + 1).saturating_sub(starts),

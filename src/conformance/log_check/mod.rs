@@ -58,7 +58,7 @@ use super::ProgressCallback;
 use crate::counterexample::{Counterexample, FoundBy};
 use crate::protocol::{Act, Saved};
 use crate::scenario::verdict::{Evidence, Omission};
-use crate::scenario::{Failure, Scenario, Violation};
+use crate::scenario::{Violation, Scenario};
 use crate::shrink::Minimality;
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyScenario, AnyStep};
@@ -131,7 +131,7 @@ fn stopped_report(scenario: &AnyScenario, reason: String, lines: usize) -> LogRe
         advice: Vec::new(),
         notes: vec!["the log was not read to its end, so it may have more lines".to_string()],
         last_steps: Vec::new(),
-        run: Counterexample::new(scenario, Vec::new(), Failure::none(), found_by, minimality)
+        run: Counterexample::new(scenario, Vec::new(), Violation::none(), found_by, minimality)
             .text()
             .unwrap_or_default(),
     }
@@ -286,7 +286,7 @@ fn search(
 /// Returns the steps to save: up to the first violation listed, if the trace reaches it.
 fn saved_trace(Witness { mut steps, violations, .. }: Witness) -> (Vec<AnyStep>, Violation) {
     let Some((violation, Some(length))) = violations.into_iter().next() else {
-        return (steps, Failure::none().to_violation());
+        return (steps, Violation::none());
     };
     steps.truncate(length);
     (steps, violation)

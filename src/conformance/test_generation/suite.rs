@@ -9,7 +9,7 @@ use crate::conformance::exchange::{Response, Stimulus, exchanges};
 use crate::conformance::fields::{is_too_deep, too_deep};
 use crate::counterexample::{Counterexample, FileError, FoundBy, read, write_whole};
 use crate::protocol::NodeId;
-use crate::scenario::Failure;
+use crate::scenario::Violation;
 use crate::shrink::Minimality;
 use crate::system::untyped::{AnyScenario, AnyStep, ValueRole};
 use crate::util::lists::SharedSort;
@@ -92,7 +92,7 @@ impl Test {
         let found_by = FoundBy::Explore;
         let minimality = Minimality::AsFound;
         let file =
-            Counterexample::new(scenario, run.to_vec(), Failure::none(), found_by, minimality);
+            Counterexample::new(scenario, run.to_vec(), Violation::none(), found_by, minimality);
         Ok(Test {
             format: FORMAT.to_string(),
             version: VERSION,

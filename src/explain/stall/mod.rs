@@ -22,7 +22,7 @@ use crate::explain::stall::landmarks::{Landmark, excerpts, landmarks, onset};
 use crate::explain::stall::replay::LongReplay;
 use crate::explain::stall::unusual::unusual_steps;
 use crate::protocol::NodeId;
-use crate::scenario::Failure;
+use crate::scenario::Violation;
 use crate::simulate::{Plan, Rerun};
 use crate::system::SearchState;
 use crate::system::replay::without_monitors;
@@ -78,7 +78,7 @@ impl RenderedRun {
     ) -> Self {
         let (outcome, journal) = run.record(scenario, goal);
         let (mut trace, world) =
-            render_end(scenario, run, (&journal.steps, shown), outcome.failure, wording);
+            render_end(scenario, run, (&journal.steps, shown), outcome.violation, wording);
         let stalls = matches!(trace.ending, Ending::Stalls { .. }) && !trace.runs_programs;
         let course = stalls.then(|| Course::of(scenario, &run.plan, &journal));
 
@@ -122,7 +122,7 @@ fn render_end(
     scenario: &AnyScenario,
     run: &Rerun,
     (steps, shown): (&[AnyStep], usize),
-    violation: Option<Failure>,
+    violation: Option<Violation>,
     wording: Wording<'_>,
 ) -> TraceAndState {
     let (before, last) = split_shown(steps, shown);

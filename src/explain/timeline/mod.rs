@@ -187,7 +187,7 @@ impl Timeline {
             timeline.notes.push("the step limit or the state constraint ends the run".to_string());
         }
         if let (None, Some(violation)) = (only, outcome.violation) {
-            let reason = scenario.reason_of(&violation);
+            let reason = violation.describe(scenario);
             timeline.notes.push(format!("`{}` is violated: {reason}", violation.invariant));
         }
         timeline

@@ -19,7 +19,7 @@ use crate::protocol::{ClientId, NodeId};
 use crate::recovery::interned::InternedParts;
 use crate::recovery::{Origin, OriginVisitor, Recovery};
 use crate::scenario::facts::{Facts, Reduction, StopReason};
-use crate::scenario::{Bound, Failure, InvariantKind, RefinementKind};
+use crate::scenario::{Bound, Violation, InvariantKind, RefinementKind};
 use crate::system::replay::replayed;
 use crate::system::untyped::{AnyScenario, AnyStep};
 use crate::system::{LastStep, SearchState, Start, Unaccepted, UnchangedMonitors};
@@ -302,7 +302,7 @@ impl<'a> Search<'a> for Packed<'a> {
             for (violation, trace) in &mut findings.found {
                 let full_trace = [&self.prefix[..], trace].concat();
                 let replay = replayed(self.scenario, &full_trace, Some(&violation.invariant));
-                if let Some(actual) = replay.failure() {
+                if let Some(actual) = replay.violation() {
                     *violation = actual;
                 }
             }
@@ -316,7 +316,7 @@ fn reached(
     scenario: &AnyScenario,
     state: &SearchState,
     goals: &[usize],
-) -> (Vec<usize>, Vec<Failure>) {
+) -> (Vec<usize>, Vec<Violation>) {
     let mut reached = Vec::new();
     let mut panics = Vec::new();
     for &goal in goals {
@@ -341,7 +341,7 @@ impl Values<'_> {
         ids: &[u32],
         node: usize,
         goals: &[usize],
-    ) -> Result<(Vec<Failure>, Vec<usize>), String> {
+    ) -> Result<(Vec<Violation>, Vec<usize>), String> {
         let state = self.unpack(ids, self.reads_messages);
         let last = LastStep::at(NodeId::at(node), self.panic_in(ids));
         let result = self.evaluate(&state, last, goals);
@@ -355,7 +355,7 @@ impl Values<'_> {
         state: &SearchState,
         last: LastStep<'_>,
         goals: &[usize],
-    ) -> (Vec<Failure>, Vec<usize>) {
+    ) -> (Vec<Violation>, Vec<usize>) {
         let (reached, panics) = reached(self.scenario, state, goals);
         let mut violations = state.failures(self.scenario, last);
         violations.extend(panics);
@@ -388,10 +388,10 @@ impl Values<'_> {
     }
 
     /// Returns the violation for a nondeterministic handler.
-    pub(super) fn impurity(&self, step: PackedStep) -> Failure {
+    pub(super) fn impurity(&self, step: PackedStep) -> Violation {
         let (local, step) = self.unfold(step).pop().expect("a move has a step");
         let mismatch = self.mismatch(local, step);
         let step = self.step(local, step);
-        Failure::of_nondeterminism(&AnyStep { choices: Vec::new(), ..step }, mismatch)
+        Violation::of_nondeterminism(&AnyStep { choices: Vec::new(), ..step }, mismatch)
     }
 }

@@ -16,7 +16,7 @@ use crate::explore::packed::sleep::SleepSet;
 use crate::explore::packed::tables::{Pairs, Tables};
 use crate::explore::packed::values::Values;
 use crate::explore::packed::visited::Visited;
-use crate::scenario::{Failure, RefinementKind};
+use crate::scenario::{Violation, RefinementKind};
 use crate::system::MappedStates;
 use crate::system::untyped::AnyScenario;
 
@@ -78,7 +78,7 @@ impl StepCheck {
     }
 
     /// Returns the violations of a step between abstract states, unless it was checked before.
-    fn violations(&mut self, scenario: &AnyScenario, from: usize, to: usize) -> Vec<Failure> {
+    fn violations(&mut self, scenario: &AnyScenario, from: usize, to: usize) -> Vec<Violation> {
         if from == to || !self.checked.insert((from, to)) {
             return Vec::new();
         }
@@ -91,7 +91,7 @@ impl StepCheck {
         let mut violations = Vec::new();
         for (index, error) in results.violations {
             let invariant = scenario.history_names().nth(index).expect("a monitor");
-            violations.push(Failure::of(scenario, invariant, error));
+            violations.push(Violation::because(invariant, error));
         }
         violations
     }

@@ -20,7 +20,7 @@ use crate::explore::packed::symmetry::canonical::CanonicalState;
 use crate::explore::packed::tables::{IMPURE, UNKNOWN};
 use crate::explore::packed::values::Values;
 use crate::explore::packed::visited::Visited;
-use crate::scenario::Failure;
+use crate::scenario::Violation;
 
 /// A step as ids.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
@@ -78,7 +78,7 @@ impl Core<'_> {
     pub(super) fn record_violation<W: Word>(
         &mut self,
         visited: &Visited<W>,
-        violation: Failure,
+        violation: Violation,
         from: usize,
         key: W,
     ) {
@@ -96,7 +96,7 @@ impl Core<'_> {
     fn record_trace<W: Word>(
         &mut self,
         visited: &Visited<W>,
-        violation: Failure,
+        violation: Violation,
         from: usize,
         step: PackedStep,
     ) {
@@ -115,8 +115,8 @@ impl Core<'_> {
     }
 
     /// Records that a violation was found, but its trace cannot be rebuilt.
-    fn record_untraceable(&mut self, violation: Failure) {
-        let (invariant, reason) = (&violation.invariant, violation.text());
+    fn record_untraceable(&mut self, violation: Violation) {
+        let (invariant, reason) = (&violation.invariant, violation.reason.clone());
         self.trace_error.get_or_insert(format!(
             "`{invariant}` is violated ({reason}), but two states have the same fingerprint, and \
              the trace cannot be rebuilt; use wider fingerprints, or none"

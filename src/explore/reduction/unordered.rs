@@ -14,7 +14,6 @@ use crate::explore::{Exploration, Limits, ObsoleteMessages, packed};
 use crate::observer::Observer;
 use crate::protocol::node::try_user_code;
 use crate::protocol::{Links, Panic};
-use crate::scenario::Failure;
 use crate::scenario::facts::StopReason;
 use crate::system::replay::{replay, walk};
 use crate::system::starts::initial_step_count;
@@ -121,7 +120,7 @@ fn confirm_violations(
     for found in &explored.found {
         let name = &found.invariant;
         if !matches!(replay(scenario, &found.trace, Some(name)), Replay::Breaks { .. }) {
-            let violation = Failure::from_violation(scenario, &found.violation());
+            let violation = found.violation();
             let run = || DuplicatedRun { violation, trace: found.trace.clone() };
             scenario.protocol.duplicated_run().get_or_init(run);
             return Err(format!("`{name}` is violated if messages are duplicated"));

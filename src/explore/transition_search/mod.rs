@@ -33,7 +33,7 @@ use crate::protocol::transitions::state_expander::purity_note;
 use crate::protocol::{NodeId, Panic, Protocol, Shared, Steps, StoredStates};
 use crate::recovery::{Origin, OriginVisitor};
 use crate::scenario::facts::{Note, StopReason};
-use crate::scenario::{Bound, Failure, RefinementKind, Scope, TimerBound};
+use crate::scenario::{Bound, Violation, RefinementKind, Scope, TimerBound};
 use crate::system::untyped::{AnyProtocol, AnyScenario, AnyState, AnyStep};
 use crate::system::{LastStep, LivenessViolation, SearchState};
 use crate::util::shape::Shape;
@@ -419,7 +419,7 @@ impl TransitionSearch<'_> {
     }
 
     /// Records a violation in the state that is being checked, unless its invariant has one.
-    fn record_violation(&mut self, violation: Failure, parent: Parent) -> Result<(), String> {
+    fn record_violation(&mut self, violation: Violation, parent: Parent) -> Result<(), String> {
         if self.findings.is_new(&violation) {
             let mut trace = self.checked_trace(parent.state as usize)?;
             trace.push(self.step(parent, &self.worker.current.world.nodes[0].state)?);
@@ -574,7 +574,7 @@ impl TransitionSearch<'_> {
         &mut self,
         parent: Parent,
         depth: u32,
-        panics: Vec<Failure>,
+        panics: Vec<Violation>,
     ) -> Result<(), String> {
         let number = self.states();
         self.findings.quiescent += 1;

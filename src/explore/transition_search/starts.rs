@@ -6,7 +6,7 @@ use std::sync::Arc;
 use crate::explore::findings::Parent;
 use crate::explore::transition_search::TransitionSearch;
 use crate::protocol::node::try_user_code;
-use crate::scenario::{Bound, Failure};
+use crate::scenario::{Bound, Violation};
 use crate::system::LastStep;
 use crate::system::refinement::check_initial_state;
 use crate::system::search_state::initial_monitors;
@@ -69,7 +69,7 @@ impl TransitionSearch<'_> {
         Ok(has_excluded)
     }
 
-    fn initial_violations(&self) -> Vec<Failure> {
+    fn initial_violations(&self) -> Vec<Violation> {
         if !self.scenario.maps_states() || !self.prefix.is_empty() {
             return self.worker.current.failures(self.scenario, LastStep::UNKNOWN);
         }

@@ -313,7 +313,7 @@ impl LiveRun {
             RunEnd::Idle => "Nothing more happens until you send a request or change a fault.",
         };
         let violation = self.violation(at).map(|violation| {
-            (violation.invariant.clone(), self.play.scenario.reason_of(violation))
+            (violation.invariant.clone(), violation.describe(&self.play.scenario))
         });
         let is_stall =
             violation.iter().any(|(name, _)| self.play.scenario.progress_named(name).is_some());

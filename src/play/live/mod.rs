@@ -229,8 +229,7 @@ impl LiveRun {
         let violation = self
             .shown
             .state()
-            .failure(&self.play.scenario, LastStep::UNKNOWN, None)?
-            .to_violation();
+            .failure(&self.play.scenario, LastStep::UNKNOWN, None)?;
         Some(format!("{} is violated here: go back first", violation.invariant))
     }
 

@@ -3,7 +3,7 @@
 use crate::protocol::panic_site::Site;
 use crate::protocol::{NodeId, Protocol};
 use crate::scenario::Scenario;
-use crate::scenario::failure::Failure;
+use crate::scenario::failure::Violation;
 use crate::util::scan::{is_literal, tokens};
 
 /// Where a monitor of linearizability starts to list the possible answers.
@@ -29,7 +29,7 @@ impl Identity {
     }
 }
 
-impl Failure {
+impl Violation {
     /// Returns the identity by which a campaign or a search keeps distinct failures. It ignores
     /// numbers, node names and bracketed text.
     pub(crate) fn identity<P: Protocol>(&self, scenario: &Scenario<P>) -> Identity {
@@ -39,7 +39,7 @@ impl Failure {
                 let ending = run.ending.as_deref().unwrap_or_default();
                 format!("{} {ending}: {}", run.could_recover, self.reason_in_last_state())
             }
-            None => self.text(),
+            None => self.reason.clone(),
         };
         self.identified_by(without_values(&text, &node_names(scenario)))
     }
@@ -156,11 +156,11 @@ mod tests {
     use crate::scenario::failure::{Loss, Unrecovering};
 
     /// Returns a violation with this text. `LOST/ENDING/TEXT` is one after faults stop.
-    fn violation(text: &str) -> Failure {
+    fn violation(text: &str) -> Violation {
         let [lost, ending, text] = Vec::from_iter(text.split('/'))[..] else {
-            return Failure::new("safe", text);
+            return Violation::new("safe", text);
         };
-        Failure::new("safe", text).after(Unrecovering {
+        Violation::new("safe", text).after(Unrecovering {
             cuts: Default::default(),
             loss: lost.parse().map_or(Loss::None, Loss::Messages),
             ending: Some(ending.to_string()),

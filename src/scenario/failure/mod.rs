@@ -4,9 +4,11 @@
 //!
 //! - `words`: its reason, for readers.
 //! - `saved`: its facts in files.
+//! - `format1`: its facts in the reasons of old files.
 //! - `identity`: which violations count as one bug.
 //! - `needs`: the faults and settings that it depends on, and that no step shows.
 
+pub(crate) mod format1;
 pub(crate) mod identity;
 pub(crate) mod needs;
 pub(crate) mod saved;
@@ -38,8 +40,6 @@ pub struct Violation {
     pub reason: String,
     details: Box<Details>,
 }
-
-pub(crate) type Failure = Violation;
 
 /// The facts of a violation.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -115,7 +115,7 @@ pub(crate) struct Unrecovering {
     /// Whether another schedule recovers from its last state.
     pub(crate) could_recover: bool,
     /// The failure with drift that earlier releases reported in its place. No file records it.
-    pub(crate) replaces: Option<Failure>,
+    pub(crate) replaces: Option<Violation>,
 }
 
 /// The messages in flight that a run loses when faults stop.
@@ -291,29 +291,13 @@ impl Violation {
         self.details.text.as_deref().unwrap_or(&self.reason)
     }
 
-    pub(crate) fn of<P: Protocol>(_: &Scenario<P>, invariant: &str, reason: Reason) -> Self {
-        Violation::because(invariant, reason)
-    } // SHIM
-    pub(crate) fn stated(invariant: &str, text: String) -> Violation {
-        Violation::new(invariant, text)
-    } // SHIM
-    pub(crate) fn text(&self) -> String {
-        self.reason.clone()
-    } // SHIM
-    pub(crate) fn to_violation(&self) -> Violation {
-        self.clone()
-    } // SHIM
-    pub(crate) fn from_violation<P: Protocol>(_: &Scenario<P>, it: &Violation) -> Violation {
-        it.clone()
-    } // SHIM
-
     /// Returns the placeholder for a run that violates nothing.
-    pub(crate) fn none() -> Failure {
+    pub(crate) fn none() -> Violation {
         Violation::new("", "")
     }
 
     /// Returns the violation of `no-panic` in a step of `node`.
-    pub(crate) fn of_panic<P: Protocol>(protocol: &P, node: NodeId, panic: Panic) -> Failure {
+    pub(crate) fn of_panic<P: Protocol>(protocol: &P, node: NodeId, panic: Panic) -> Violation {
         let running = match protocol.as_transitions() {
             Some(_) => PanicSource::TransitionSystem,
             None => PanicSource::Handler(node),
@@ -322,28 +306,28 @@ impl Violation {
     }
 
     /// Returns the violation of `no-panic` by a panic that is [attributed](Panic::in_goal) to a goal.
-    pub(crate) fn of_goal_panic(panic: Panic) -> Failure {
+    pub(crate) fn of_goal_panic(panic: Panic) -> Violation {
         Violation::because(NO_PANIC, Reason::of_check_panic(panic))
     }
 
     /// Returns the violation of `deterministic` by the handler of `step`, whose results differ by `diff`.
-    pub(crate) fn of_nondeterminism(step: &dyn std::fmt::Display, diff: &str) -> Failure {
+    pub(crate) fn of_nondeterminism(step: &dyn std::fmt::Display, diff: &str) -> Violation {
         let text = format!("{step}` answered differently the second time: {diff}");
         Violation::because(DETERMINISTIC, Reason::new(Cause::Nondeterminism, text))
     }
 
     /// Says that the reason describes the last state of `run`.
-    pub(crate) fn after(self, run: Unrecovering) -> Failure {
+    pub(crate) fn after(self, run: Unrecovering) -> Violation {
         self.in_context(Context::Recovery(Box::new(run)))
     }
 
     /// Adds the failure by which a simulation has noticed this nondeterminism.
-    pub(crate) fn noticed_by(self, repetition: &Failure) -> Failure {
+    pub(crate) fn noticed_by(self, repetition: &Violation) -> Violation {
         self.in_context(Context::Repetition(repetition.reason.clone()))
     }
 
     /// Adds how `original` was noticed, if both name a nondeterministic handler.
-    pub(crate) fn noticed_like(self, original: &Failure) -> Failure {
+    pub(crate) fn noticed_like(self, original: &Violation) -> Violation {
         match (&self.details.cause, &original.details.cause) {
             (Cause::Nondeterminism, Cause::Nondeterminism) => {
                 self.in_context(original.details.context.clone())

@@ -12,7 +12,7 @@ use crate::scenario::failure::{
 use crate::util::is_default;
 
 /// The field `failure`. It has no site of a panic, so that a file survives a moved line.
-#[derive(Clone, PartialEq, Default, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct SavedFailure {
     #[serde(skip_serializing_if = "is_default")]
@@ -25,7 +25,7 @@ pub(crate) struct SavedFailure {
     recovery: Option<SavedRecovery>,
 }
 
-#[derive(Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum SavedCause {
     Signature(Hex),
@@ -36,7 +36,7 @@ enum SavedCause {
     Fairness,
 }
 
-#[derive(Clone, PartialEq, Default, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 struct SavedRecovery {
     #[serde(skip_serializing_if = "is_default")]
@@ -49,7 +49,7 @@ struct SavedRecovery {
     could_recover: bool,
 }
 
-#[derive(Clone, Copy, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum SavedLoss {
     Uncounted,
@@ -59,7 +59,7 @@ enum SavedLoss {
 }
 
 /// The field `needs`.
-#[derive(Clone, PartialEq, Default, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct SavedNeeds {
     #[serde(skip_serializing_if = "is_default")]

@@ -9,7 +9,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use crate::protocol::{Choice, NodeId, Panic, Protocol};
-use crate::scenario::Failure;
+use crate::scenario::Violation;
 use crate::shrink::costly::crashes::adds_power_failure;
 use crate::shrink::costly::{delays, restart_cost};
 use crate::shrink::kind::FailureKind;
@@ -94,7 +94,7 @@ impl Baseline {
         edit: Edit,
         ids: &[StepId],
         target: &FailureKind,
-    ) -> (u64, Option<(Baseline, Failure)>) {
+    ) -> (u64, Option<(Baseline, Violation)>) {
         let is_selected = |record: &Record| ids.binary_search(&record.id).is_ok();
         let schedule = match edit {
             Edit::Hasten => delays::hasten(scenario, self, is_selected),

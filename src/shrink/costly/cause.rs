@@ -7,7 +7,7 @@
 use rand_chacha::ChaCha8Rng;
 
 use crate::protocol::{NodeId, Span};
-use crate::scenario::Failure;
+use crate::scenario::Violation;
 use crate::shrink::costly::delays;
 use crate::shrink::costly::workers::Attempt;
 use crate::shrink::kind::FailureKind;
@@ -134,16 +134,16 @@ fn other_run(scenario: &AnyScenario, run: u64, number: u64) -> u64 {
     }
 }
 
-fn keep(shrinker: &mut TraceShrinker<'_>, found: FailedRun) -> Candidate {
+fn keep(shrinker: &mut TraceShrinker<'_>, found: Failure) -> Candidate {
     shrinker.accept(found.trace, found.violation);
     Candidate::new(found.origin, found.end)
 }
 
 /// A run that fails in the same way as the original.
-pub(super) struct FailedRun {
+pub(super) struct Failure {
     pub(super) origin: Origin,
     pub(super) trace: Vec<AnyStep>,
-    pub(super) violation: Failure,
+    pub(super) violation: Violation,
     end: Span,
 }
 
@@ -163,7 +163,7 @@ impl Simulator {
     }
 
     /// Returns an attempt that simulates up to `limit` steps.
-    pub(super) fn attempt(&self, origin: Origin, limit: usize) -> Attempt<FailedRun> {
+    pub(super) fn attempt(&self, origin: Origin, limit: usize) -> Attempt<Failure> {
         let Simulator { mut scenario, target, max_len } = self.clone();
         scenario.simulation.steps = limit as u64;
         Box::new(move || {
@@ -174,10 +174,10 @@ impl Simulator {
                 + super::restart_cost(&scenario, &trace[initial_step_count(&trace)..]);
             let violation = outcome
                 .violation
-                .map(|found| Failure::from_violation(&scenario, &found))
+                .map(|found| found.clone())
                 .filter(|found| trace.len() <= max_len && target.includes(&scenario, found));
             let end = outcome.lasted;
-            (cost, violation.map(|violation| FailedRun { origin, trace, violation, end }))
+            (cost, violation.map(|violation| Failure { origin, trace, violation, end }))
         })
     }
 }

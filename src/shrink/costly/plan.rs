@@ -10,7 +10,7 @@ use std::ops::Range;
 use proptest::strategy::ValueTree;
 
 use crate::protocol::Span;
-use crate::scenario::Failure;
+use crate::scenario::Violation;
 use crate::shrink::costly::cause::Simulator;
 use crate::shrink::costly::workers::Attempt;
 use crate::shrink::costly::{later_within_budget, limit_steps};
@@ -99,7 +99,7 @@ pub(in crate::shrink) fn shrink_stall(shrinker: &mut Shrinker<'_, Rerun>) {
 }
 
 /// Returns the attempt to improve on the best failure with a run, unless it is not worth making.
-type Judge<F> = Box<dyn Fn(Origin) -> Option<Attempt<(F, Failure)>>>;
+type Judge<F> = Box<dyn Fn(Origin) -> Option<Attempt<(F, Violation)>>>;
 
 /// Accepts a shorter trace, or one with fewer faults and at most `max_steps` steps.
 fn judge_trace(shrinker: &TraceShrinker<'_>, best: &Plan, max_steps: usize) -> Judge<Vec<AnyStep>> {
@@ -133,7 +133,7 @@ fn judge_stall(shrinker: &Shrinker<'_, Rerun>, best: &Plan) -> Judge<Rerun> {
         let (scenario, target) = (scenario.clone(), target.clone());
         Some(Box::new(move || {
             let (outcome, journal) = candidate.count(&scenario, &target.invariant);
-            let stall = outcome.failure.filter(|found| target.includes(&scenario, found));
+            let stall = outcome.violation.filter(|found| target.includes(&scenario, found));
             (journal.count, stall.map(|found| (Rerun { steps: journal.count, ..candidate }, found)))
         }))
     })

@@ -5,7 +5,7 @@
 
 use crate::protocol::Span;
 use crate::protocol::activity::Activity;
-use crate::scenario::Failure;
+use crate::scenario::Violation;
 use crate::shrink::TraceShrinker;
 use crate::shrink::costly::crashes::adds_power_failure;
 use crate::shrink::kind::FailureKind;
@@ -25,7 +25,7 @@ impl TraceShrinker<'_> {
         &self,
         scenario: &AnyScenario,
         trace: &[AnyStep],
-        violation: &Failure,
+        violation: &Violation,
     ) -> bool {
         if !scenario.runs_programs() {
             return true;
@@ -35,7 +35,7 @@ impl TraceShrinker<'_> {
         }
         let Some(times) = corrected_times(scenario, trace) else { return true };
         let is_short = trace.len() <= MAX_UNTIMED_LEN;
-        if violation.to_violation() == self.violation.to_violation() {
+        if *violation == self.violation {
             is_short || corrected_times(&self.scenario, &self.failing).is_some()
         } else {
             is_short && fails_at(scenario, trace, &times, violation)
@@ -51,7 +51,7 @@ fn fails_at(
     scenario: &AnyScenario,
     trace: &[AnyStep],
     times: &[Span],
-    violation: &Failure,
+    violation: &Violation,
 ) -> bool {
     let start = |node| AnyStep { node, act: AnyAct::Wiped, choices: vec![true.into()] };
     let mut steps: Vec<AnyStep> = scenario.node_ids().map(start).collect();
@@ -68,7 +68,7 @@ fn fails_at(
     let mut replayer = Replayer::new(scenario, RewriteStrategy::MostSimilar, &mut cache);
     let kind = FailureKind::of(scenario, violation, &[]);
     lenient::fails(scenario, &steps, &kind, &mut replayer).is_some_and(|(timed, found)| {
-        found.to_violation() == violation.to_violation()
+        found == *violation
             && corrected_times(scenario, &timed).is_none()
     })
 }

@@ -8,7 +8,7 @@ use std::ops::Range;
 use rand_chacha::ChaCha8Rng;
 
 use crate::protocol::{InFlightRef, NodeId};
-use crate::scenario::Failure;
+use crate::scenario::Violation;
 use crate::shrink::edits::{MAX_LEN, count_drops, one_in, pick};
 use crate::shrink::kind::FailureKind;
 use crate::shrink::lenient::{Judgement, is_enabled, judge, message_of};
@@ -199,7 +199,7 @@ impl<'a> EditedReplay<'a> {
         kind: &FailureKind,
         max_len: usize,
         max_down: Option<usize>,
-    ) -> Option<(Vec<AnyStep>, Failure)> {
+    ) -> Option<(Vec<AnyStep>, Violation)> {
         let scenario = self.scenario;
         let mut out = scenario.outbox();
         let mut slots = self.slots[self.same..].iter().peekable();

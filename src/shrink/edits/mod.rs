@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 
 use rand_chacha::ChaCha8Rng;
 
-use crate::scenario::{DETERMINISTIC, Failure, InvariantKind};
+use crate::scenario::{DETERMINISTIC, Violation, InvariantKind};
 use crate::shrink::TraceShrinker;
 use crate::shrink::edits::linked::{EditedReplay, LinkedTrace, Orphans, Slot};
 use crate::shrink::edits::mutations::Mutator;
@@ -254,7 +254,7 @@ impl Walk<'_, '_> {
         })
     }
 
-    fn is_allowed(&self, steps: &[AnyStep], violation: &Failure) -> bool {
+    fn is_allowed(&self, steps: &[AnyStep], violation: &Violation) -> bool {
         let TraceShrinker { scenario, failing, allowed, .. } = &*self.shrinker;
         let trace = [&failing[..initial_step_count(failing)], steps].concat();
         allowed.includes(scenario, &trace, violation)

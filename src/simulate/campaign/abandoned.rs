@@ -60,7 +60,7 @@ impl AbandonedRound {
     pub(super) fn add_earlier(earlier: &Round) {
         let Some(mut round) = UNWINDING.take() else { return };
         round.tally.add(&earlier.outcome.tally);
-        round.counts.merge(&earlier.counts);
+        round.counts.merge(&earlier.outcome.counts);
         round.paced.runs += earlier.paced.runs;
         round.paced.steps += earlier.paced.steps;
         round.lasted = earlier.outcome.lasted;

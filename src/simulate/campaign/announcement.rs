@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use crate::observer::Observer;
-use crate::scenario::{DETERMINISTIC, Failure};
+use crate::scenario::{DETERMINISTIC, Violation};
 use crate::simulate::campaign::entry::Entry;
 use crate::simulate::campaign::recording::repeat_failure;
 use crate::simulate::campaign::runner::Runner;
 use crate::simulate::campaign::sampler::RunId;
-use crate::simulate::campaign::{FailedRun, Simulation};
+use crate::simulate::campaign::{Failure, Simulation};
 use crate::system::untyped::AnyScenario;
 use crate::util::words::escape_controls;
 
@@ -16,7 +16,7 @@ use crate::util::words::escape_controls;
 #[derive(Clone, Copy)]
 pub(crate) struct Preview {
     /// Returns its timeline, which is the work of a later layer.
-    pub(crate) render: fn(&AnyScenario, &FailedRun) -> String,
+    pub(crate) render: fn(&AnyScenario, &Failure) -> String,
     /// Without shrinking, the report soon has the same timeline. Only a stalled run needs one
     /// earlier, because it is first repeated with a longer timeout.
     pub(crate) shrinks: bool,
@@ -38,7 +38,7 @@ impl Announcement {
         &mut self,
         runner: &Runner<'_>,
         entry: &Entry,
-        violation: &Failure,
+        violation: &Violation,
         observer: &mut dyn Observer,
     ) {
         let (scenario, invariant) = (runner.prepared.scenario, &violation.invariant);

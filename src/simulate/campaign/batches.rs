@@ -8,7 +8,7 @@ use splitbrain_invariants::interrupt::Interrupt;
 
 use crate::observer::{Observer, Progress, grace_for};
 use crate::scenario::facts::{Note, TailRuns};
-use crate::scenario::{DETERMINISTIC, Failure};
+use crate::scenario::{DETERMINISTIC, Violation};
 use crate::simulate::campaign::abandoned::{self, Unfinished};
 use crate::simulate::campaign::announcement::Announcement;
 use crate::simulate::campaign::entry::Entry;
@@ -17,7 +17,7 @@ use crate::simulate::campaign::pool::{Ended, Pool, worker};
 use crate::simulate::campaign::runner::{Round, Runner};
 use crate::simulate::campaign::sampler::{PacedRuns, RunId};
 use crate::simulate::campaign::totals::CampaignTotals;
-use crate::simulate::campaign::{Campaign, FailedRun, Simulation, Until};
+use crate::simulate::campaign::{Campaign, Failure, Simulation, Until};
 use crate::system::untested::{checked_monitors, untested};
 use crate::system::untyped::AnyScenario;
 use crate::util::words;
@@ -36,17 +36,17 @@ impl Runner<'_> {
         count: u64,
         limits: &Interrupt,
         last_start: &Interrupt,
-        on_failure: &mut dyn FnMut(Entry, Failure),
+        on_failure: &mut dyn FnMut(Entry, Violation),
     ) -> Vec<Result<Round, Unfinished>> {
         let Campaign { threads, keep_going, .. } = *self.campaign;
         let pool = Pool::new(first..first + count, u64::MAX);
         let cancels = threads > 1 && self.prepared.scenario.runs_programs();
-        let execute = |index, on_failure: &mut dyn FnMut(Entry, Failure)| {
+        let execute = |index, on_failure: &mut dyn FnMut(Entry, Violation)| {
             let interrupt = if cancels { pool.interrupt(index, limits) } else { limits.clone() };
             let round = abandoned::attempt(&interrupt, || self.round(index));
             let mut is_last = round.is_err();
             if let Ok(Round { entry, outcome, .. }) = &round
-                && let Some(violation) = &outcome.failure
+                && let Some(violation) = &outcome.violation
             {
                 on_failure(entry.clone(), violation.clone());
                 is_last = !keep_going;
@@ -54,7 +54,7 @@ impl Runner<'_> {
             Ended { round, is_last, work: 0 }
         };
         let may_start = || !pool.has_begun() || last_start.reason().is_none();
-        let work = |on_failure: &mut dyn FnMut(Entry, Failure)| {
+        let work = |on_failure: &mut dyn FnMut(Entry, Violation)| {
             while may_start() && pool.execute_next(|index| execute(index, on_failure)) {}
         };
 
@@ -127,7 +127,7 @@ impl CampaignTotals {
                 rounds.by_ref().map_while(|round| round.map_err(|why| interrupted = Some(why)).ok())
             {
                 self.add(&round);
-                let violation = round.outcome.failure.as_ref();
+                let violation = round.outcome.violation.as_ref();
                 let is_new =
                     violation.is_some_and(|violation| kinds.record(&round.entry, violation));
                 on_round(round, is_new);
@@ -148,7 +148,7 @@ impl CampaignTotals {
             // Without a limit, the result must not depend on the number of threads.
             if runs_programs && interrupted.is_some() && interrupt.reason().is_some() {
                 self.later_failure =
-                    rounds.flatten().find_map(|round| Some((round.entry, round.outcome.failure?)));
+                    rounds.flatten().find_map(|round| Some((round.entry, round.outcome.violation?)));
             }
             self.abandoned = interrupted.as_mut().and_then(|round| round.abandoned.take());
             stopped = interrupted
@@ -186,7 +186,7 @@ impl CampaignTotals {
         mut self,
         scenario: &AnyScenario,
         campaign: &Campaign,
-        failures: Vec<FailedRun>,
+        failures: Vec<Failure>,
         kinds: &FailureKinds,
         stopped: Option<String>,
     ) -> Simulation {
@@ -194,7 +194,7 @@ impl CampaignTotals {
         let mut failures = failures
             .into_iter()
             .zip(count)
-            .map(|(failure, count)| FailedRun { alike: count, ..failure });
+            .map(|(failure, count)| Failure { alike: count, ..failure });
         let failure = failures.next();
         let others = failures.collect::<Vec<_>>();
         let violation = failure.as_ref().map(|failure| &failure.violation);

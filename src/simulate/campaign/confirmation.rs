@@ -51,7 +51,7 @@ fn missed_premises(prepared: &PreparedScenario<'_>, failure: &Failure) -> Option
     goals.iter().find(|goal| is_premise(goal.required))?;
     let plan = Plan::fault_free(failure.plan.stormy);
     let control = prepared.run(&plan, RunKey::decode(failure.seed, failure.run), Some(property));
-    control.failure?;
+    control.violation?;
     let missed = goals.iter().zip(control.goals);
     let missed = missed.filter(|(goal, reached)| is_premise(goal.required) && !reached);
     Some(Vec::from_iter(missed.map(|(goal, _)| goal.name.to_string())))
@@ -76,7 +76,7 @@ fn blame_wait(prepared: &PreparedScenario<'_>, failure: &Failure) -> Option<Stri
          if data may expire within {seconds}s, set longest_fault = \"{}s\" or less in [faults], and \
          otherwise settle = \"{seconds}s\" in [checks]",
         RunId::of(*run),
-        prepared.scenario.reason_of(violation),
+        violation.describe(&prepared.scenario),
         // This halves the wait.
         seconds.div_ceil(4)
     ))

@@ -5,9 +5,9 @@ use std::hash::Hasher;
 use rustc_hash::FxHasher;
 
 use crate::protocol::NodeId;
-use crate::scenario::{DETERMINISTIC, Failure};
+use crate::scenario::{DETERMINISTIC, Violation};
 use crate::simulate::RunKey;
-use crate::simulate::run::outcome::{RunOutcome, RunResult};
+use crate::simulate::run::outcome::{Outcome, RunResult};
 use crate::system::untyped::numbered_cluster::{DynHash, HandlerOutput, Listener};
 use crate::util::words::pluralize;
 
@@ -43,15 +43,15 @@ pub(super) fn run_twice(
     let mut result = execute(Some(&mut first));
     let repeated = execute(Some(&mut second));
     if repeated != result || first.0.finish() != second.0.finish() {
-        result.outcome.failure = Some(nondeterminism(key, &result.outcome, &repeated.outcome));
+        result.outcome.violation = Some(nondeterminism(key, &result.outcome, &repeated.outcome));
     }
     result
 }
 
 /// Describes how two executions differ: in their steps, or only in their contents.
-fn nondeterminism(key: RunKey, first: &RunOutcome, second: &RunOutcome) -> Failure {
-    let describe = |outcome: &RunOutcome| {
-        let RunOutcome { tally, digest, .. } = outcome;
+fn nondeterminism(key: RunKey, first: &Outcome, second: &Outcome) -> Violation {
+    let describe = |outcome: &Outcome| {
+        let Outcome { tally, digest, .. } = outcome;
         format!("{} with the fingerprint {digest:016x}", pluralize(tally.steps, "step"))
     };
     let run = format!("{} of seed {}", key.id, key.seed);
@@ -62,5 +62,5 @@ fn nondeterminism(key: RunKey, first: &RunOutcome, second: &RunOutcome) -> Failu
     } else {
         format!("{run} had {}, and when it was made again {}", describe(first), describe(second))
     };
-    Failure::stated(DETERMINISTIC, reason)
+    Violation::new(DETERMINISTIC, reason)
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use crate::scenario::failure::format1;
 use crate::simulate::{CampaignState, DistinctFailure, Measures, PacedRuns, TailRuns, Tally};
 use crate::util::{exact, is_default};
 
@@ -58,7 +59,10 @@ struct Kept {
 impl Kept {
     fn migrate(self) -> DistinctFailure {
         let Kept { run, invariant, reason, alike } = self;
-        DistinctFailure { run, invariant, reason, alike, plan: None, counterexample: None }
+        let read = format1::read(&invariant, &reason, None);
+        let ((failure, needs), reason) = (read.details.to_saved(), read.reason);
+        let (plan, counterexample) = (None, None);
+        DistinctFailure { run, invariant, reason, failure, needs, alike, plan, counterexample }
     }
 }
 

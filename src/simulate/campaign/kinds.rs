@@ -6,14 +6,15 @@ use serde::{Deserialize, Serialize};
 use splitbrain_invariants::interrupt::Interrupt;
 
 use crate::scenario::Violation;
-use crate::scenario::failure::Failure;
+use crate::scenario::failure::Details;
+use crate::scenario::failure::saved::{SavedFailure, SavedNeeds};
 use crate::scenario::failure::identity::Identity;
 use crate::simulate::campaign::entry::Entry;
 use crate::simulate::campaign::recording::record_failure;
 use crate::simulate::campaign::runner::Runner;
-use crate::simulate::{FailedRun, Plan, Plans};
+use crate::simulate::{Failure, Plan, Plans};
 use crate::system::untyped::AnyScenario;
-use crate::util::exact;
+use crate::util::{exact, is_default};
 
 /// The first failing run of its kind.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -26,6 +27,10 @@ pub struct DistinctFailure {
     pub invariant: String,
     /// Why it does not hold.
     pub reason: String,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) failure: SavedFailure,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) needs: SavedNeeds,
     /// The number of failing runs of this kind, including this one.
     pub alike: u64,
     /// The run's plan. Files of format 1 lack it.
@@ -40,27 +45,21 @@ pub struct DistinctFailure {
 impl DistinctFailure {
     /// Returns the saved form of a kept failure.
     fn of(kept: &KeptFailure) -> DistinctFailure {
-        let Violation { invariant, reason } = kept.failure.to_violation();
         let (plan, counterexample) = (kept.plan.clone(), kept.file.get().cloned().flatten());
-        DistinctFailure {
-            run: kept.run,
-            invariant,
-            reason,
-            alike: kept.alike,
-            plan,
-            counterexample,
-        }
+        let (invariant, reason) = (kept.failure.invariant.clone(), kept.failure.reason.clone());
+        let ((failure, needs), run, alike) = (kept.failure.details().to_saved(), kept.run, kept.alike);
+        DistinctFailure { run, invariant, reason, failure, needs, alike, plan, counterexample }
     }
 
     /// Returns the failure as it was saved, and so without the site of a panic.
-    pub(crate) fn failure(&self, scenario: &AnyScenario) -> Failure {
-        let (invariant, reason) = (self.invariant.clone(), self.reason.clone());
-        Failure::from_violation(scenario, &Violation::new(invariant, reason))
+    pub(crate) fn failure(&self, scenario: &AnyScenario) -> Violation {
+        let details = Details::from_saved(self.failure.clone(), self.needs.clone());
+        Violation::from_parts_in(scenario, &self.invariant, &self.reason, &details)
     }
 }
 
 /// Returns the text of a run's counterexample, which is the work of a later layer.
-pub(crate) type WriteFile = fn(&AnyScenario, &Plans, &FailedRun) -> Option<String>;
+pub(crate) type WriteFile = fn(&AnyScenario, &Plans, &Failure) -> Option<String>;
 
 /// The kinds of failure that a campaign has seen, up to a limit.
 pub(in crate::simulate) struct FailureKinds<'a> {
@@ -72,7 +71,7 @@ pub(in crate::simulate) struct FailureKinds<'a> {
 /// The first failure of its kind.
 pub(in crate::simulate) struct KeptFailure {
     pub(in crate::simulate) run: u64,
-    pub(in crate::simulate) failure: Failure,
+    pub(in crate::simulate) failure: Violation,
     /// The number of failing runs of this kind, including this one.
     pub(in crate::simulate) alike: u64,
     identity: Identity,
@@ -104,14 +103,14 @@ impl FailureKinds<'_> {
 
     /// Replaces a saved failure with that of its repeated run, which has the current wording and the
     /// site of a panic.
-    pub(super) fn refresh(&mut self, index: usize, entry: Entry, failure: Failure) {
+    pub(super) fn refresh(&mut self, index: usize, entry: Entry, failure: Violation) {
         let kept = &mut self.kept[index];
         (kept.identity, kept.failure) = (failure.identity(self.scenario), failure);
         kept.plan.get_or_insert(entry.plan);
     }
 
     /// Records a failing run. Returns whether it was kept as a new kind.
-    pub(super) fn record(&mut self, entry: &Entry, failure: &Failure) -> bool {
+    pub(super) fn record(&mut self, entry: &Entry, failure: &Violation) -> bool {
         self.add(KeptFailure {
             run: entry.run,
             failure: failure.clone(),

@@ -42,7 +42,7 @@ use crate::scenario::audit::KnownViolation;
 use crate::scenario::facts::{Note, ProgramCounts, TailRuns};
 use crate::scenario::unreplayable::UnreplayableRun;
 use crate::scenario::verdict::{Evidence, Omission, Verdict};
-use crate::scenario::{self, InvariantKind, Scenario, Violation};
+use crate::scenario::{InvariantKind, Scenario, Violation};
 use crate::simulate::campaign::announcement::Announcement;
 pub(crate) use crate::simulate::campaign::announcement::Preview;
 use crate::simulate::campaign::fitted::Fitted;
@@ -247,17 +247,6 @@ pub struct Failure<P: Protocol = AnyProtocol> {
     pub alike: u64,
 }
 
-/// The engine's name for a [`Failure`], since it has [its own](scenario::Failure).
-pub(crate) type FailedRun = Failure;
-
-impl FailedRun {
-    /// Returns its violation in the engine's own terms.
-    pub(crate) fn failure(&self, scenario: &AnyScenario) -> scenario::Failure {
-        let _ = scenario;
-        self.violation.clone() // SHIM
-    }
-}
-
 /// The settings of a campaign that only the engine's own callers have.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Extras<'a> {
@@ -304,7 +293,7 @@ pub(crate) fn simulate(
         failures.push(record_failure(&runner, &entry, &kept.failure, &interrupt));
     }
     let on_round = &mut |round: Round, is_new_failure: bool| {
-        if let Some(violation) = round.outcome.failure.filter(|_| is_new_failure) {
+        if let Some(violation) = round.outcome.violation.filter(|_| is_new_failure) {
             failures.push(record_failure(&runner, &round.entry, &violation, &interrupt));
         }
         known.extend(round.known);
@@ -384,7 +373,7 @@ pub(in crate::simulate) fn run(scenario: &AnyScenario, plan: &Plan, seed: u64) -
         RecordLevel::Nothing,
         None,
     );
-    Outcome::from(result)
+    result.outcome
 }
 
 /// Implements [`record`](crate::simulate::record).
@@ -401,7 +390,7 @@ pub(in crate::simulate) fn record(
         RecordLevel::All,
         None,
     );
-    (Outcome::from(result), journal.steps)
+    (result.outcome, journal.steps)
 }
 
 /// Returns the plan that run number `run` of a campaign with `seed` samples. A paced run is
@@ -413,7 +402,7 @@ pub fn plan_of<P: Protocol>(scenario: &Scenario<P>, seed: u64, run: u64) -> Plan
 impl CampaignTotals {
     /// Adds a round to the totals.
     fn add(&mut self, round: &Round) {
-        let Round { outcome, counts, unaccepted, first_digest, paced, tail, .. } = round;
+        let Round { outcome, unaccepted, first_digest, paced, tail, .. } = round;
         round.runs.iter().for_each(RunCost::log);
         if self.results.runs == 0 {
             self.first_digest = *first_digest;
@@ -430,7 +419,7 @@ impl CampaignTotals {
             results.one_unserved.get_or_insert(results.runs);
         }
         results.runs += 1;
-        results.failures += u64::from(outcome.failure.is_some());
+        results.failures += u64::from(outcome.violation.is_some());
         results.cut_short += u64::from(outcome.cut_short);
         results.recovery_undecided += u64::from(outcome.recovery_undecided);
         results.at_constraint += u64::from(outcome.at_constraint);
@@ -447,6 +436,7 @@ impl CampaignTotals {
             *runs += 1;
             *all += times;
         }
+        let counts = &outcome.counts;
         results.counts.add_round(counts);
         let ended = counts.known.values().sum::<u64>() + counts.excused_runs;
         let is_excused = counts.excused_runs > 0 && ended >= round.runs.len() as u64;

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use splitbrain_invariants::interrupt::Interrupt;
 
 use crate::observer::Progress;
-use crate::scenario::Failure;
+use crate::scenario::Violation;
 use crate::scenario::facts::TailRuns;
 use crate::simulate::campaign::entry::Entry;
 use crate::simulate::campaign::kinds::FailureKinds;
@@ -113,7 +113,7 @@ pub(crate) struct OpenRound {
 
 impl OpenRound {
     pub(crate) fn has_failed(&self) -> bool {
-        self.round.outcome.failure.is_some()
+        self.round.outcome.violation.is_some()
     }
 
     pub(crate) fn runs(&self) -> u64 {
@@ -132,7 +132,7 @@ pub(crate) struct OpenCampaign {
     /// The paced runs and the tail runs that follow no timed run. A result counts them as requested.
     pub(crate) lone_paced: u64,
     pub(crate) lone_tail: TailRuns,
-    failure: Option<(Entry, Failure)>,
+    failure: Option<(Entry, Violation)>,
     known: Vec<KnownRun>,
     /// The first run that left recovery undecided, and its steps once they are recorded.
     undecided: Option<Entry>,
@@ -170,7 +170,7 @@ impl OpenCampaign {
         self.totals.timers.merge(&timers);
         self.known.extend(round.known);
         self.undecided = self.undecided.take().or(round.undecided);
-        self.failure = round.outcome.failure.map(|violation| (round.entry, violation));
+        self.failure = round.outcome.violation.map(|violation| (round.entry, violation));
     }
 
     /// Returns whether the last round has failed, even if that is not confirmed.

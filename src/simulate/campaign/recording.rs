@@ -7,15 +7,13 @@ use splitbrain_invariants::interrupt::Interrupt;
 use crate::protocol::Act;
 use crate::protocol::panic_site::{RecordedPanic, recording};
 use crate::scenario::unreplayable::UnreplayableRun;
-use crate::scenario::{DETERMINISTIC, Failure, NO_PANIC};
-use crate::simulate::campaign::FailedRun;
+use crate::scenario::{DETERMINISTIC, Violation, NO_PANIC};
+use crate::simulate::campaign::Failure;
 use crate::simulate::campaign::entry::Entry;
 use crate::simulate::campaign::runner::Runner;
 use crate::simulate::campaign::sampler::RunId;
-use crate::system::Replayed;
-use crate::system::replay::{
-    ReplayDivergence, find_two_views, replay_all, replayed, without_monitors,
-};
+use crate::system::Replay;
+use crate::system::replay::{ReplayDivergence, find_two_views, replay_all, replayed, without_monitors};
 use crate::system::untyped::numbered_cluster::RecordLevel;
 use crate::system::untyped::{AnyScenario, AnyStep};
 use crate::util::changes::difference;
@@ -29,9 +27,9 @@ const MIN_RETRY_COST: usize = 100;
 pub(super) fn record_failure(
     runner: &Runner<'_>,
     entry: &Entry,
-    failed: &Failure,
+    failed: &Violation,
     interrupt: &Interrupt,
-) -> FailedRun {
+) -> Failure {
     // The inner call catches only what the scenario abandons.
     let record = || Interrupt::default().run(|| record_and_confirm(runner, entry, failed));
     let violation = match interrupt.run(record) {
@@ -49,35 +47,35 @@ pub(super) fn record_failure(
 pub(super) fn repeat_failure(
     runner: &Runner<'_>,
     entry: &Entry,
-    failed: &Failure,
-) -> Option<FailedRun> {
+    failed: &Violation,
+) -> Option<Failure> {
     let (violation, trace) = record(runner, entry, failed);
     Some(unreplayed(entry, &violation.filter(|it| it.invariant == failed.invariant)?, trace))
 }
 
-fn unreplayed(entry: &Entry, failure: &Failure, trace: Vec<AnyStep>) -> FailedRun {
-    let (Entry { seed, run, plan }, violation) = (entry.clone(), failure.to_violation());
-    FailedRun { seed, run, plan, violation, trace, replays: false, stalls: false, alike: 1 }
+fn unreplayed(entry: &Entry, failure: &Violation, trace: Vec<AnyStep>) -> Failure {
+    let (Entry { seed, run, plan }, violation) = (entry.clone(), failure.clone());
+    Failure { seed, run, plan, violation, trace, replays: false, stalls: false, alike: 1 }
 }
 
 /// Returns the violation and the steps of a failing run. A known violation does not hide `failed`.
-fn record(runner: &Runner<'_>, entry: &Entry, failed: &Failure) -> (Option<Failure>, Vec<AnyStep>) {
+fn record(runner: &Runner<'_>, entry: &Entry, failed: &Violation) -> (Option<Violation>, Vec<AnyStep>) {
     let run = |only| runner.prepared.run_recorded(&entry.plan, entry.key(), only, RecordLevel::All);
     let (mut outcome, mut journal) = run(runner.campaign.only.as_deref());
-    if outcome.failure.as_ref().is_some_and(|found| runner.find_known(found).is_some()) {
+    if outcome.violation.as_ref().is_some_and(|found| runner.find_known(found).is_some()) {
         (outcome, journal) = run(Some(&failed.invariant));
     }
-    (outcome.failure, journal.steps)
+    (outcome.violation, journal.steps)
 }
 
 /// Describes a failure of real programs that could not be repeated.
-fn unrepeatable(run: u64, failed: &Failure, why: &str) -> Failure {
-    let (run, invariant, reason) = (RunId::of(run), &failed.invariant, failed.text());
+fn unrepeatable(run: u64, failed: &Violation, why: &str) -> Violation {
+    let (run, invariant, reason) = (RunId::of(run), &failed.invariant, failed.reason.clone());
     nondeterministic(format!("{run} failed `{invariant}` ({reason}), but does not repeat: {why}"))
 }
 
-fn nondeterministic(reason: String) -> Failure {
-    Failure::stated(DETERMINISTIC, reason)
+fn nondeterministic(reason: String) -> Violation {
+    Violation::new(DETERMINISTIC, reason)
 }
 
 /// What the replay of a recorded run has shown.
@@ -91,13 +89,13 @@ enum Confirmation {
 }
 
 /// Repeats a failing run to record it, and confirms the trace by a strict replay.
-fn record_and_confirm(runner: &Runner<'_>, entry: &Entry, failed: &Failure) -> FailedRun {
+fn record_and_confirm(runner: &Runner<'_>, entry: &Entry, failed: &Violation) -> Failure {
     let scenario = runner.prepared.scenario;
     let is_same =
-        |it: &&FailedRun| (it.seed, it.run, &it.plan) == (entry.seed, entry.run, &entry.plan);
+        |it: &&Failure| (it.seed, it.run, &it.plan) == (entry.seed, entry.run, &entry.plan);
     let ((recorded, mut trace), panics) =
         recording(|| match runner.announced.get().filter(is_same) {
-            Some(announced) => (Some(announced.failure(scenario)), announced.trace.clone()),
+            Some(announced) => (Some(announced.violation.clone()), announced.trace.clone()),
             None => record(runner, entry, failed),
         });
 
@@ -108,7 +106,7 @@ fn record_and_confirm(runner: &Runner<'_>, entry: &Entry, failed: &Failure) -> F
             (nondeterministic(format!("{name} {difference}")), Confirmation::Unconfirmed)
         }),
         None => {
-            let (invariant, reason) = (&failed.invariant, failed.text());
+            let (invariant, reason) = (&failed.invariant, failed.reason.clone());
             let reason =
                 format!("{name} broke `{invariant}` ({reason}), and not when it was made again");
             (nondeterministic(reason), Confirmation::Unconfirmed)
@@ -127,7 +125,7 @@ fn record_and_confirm(runner: &Runner<'_>, entry: &Entry, failed: &Failure) -> F
     if scenario.runs_programs() {
         // A signed reason quotes the program's output, which must repeat too.
         let is_same = if failed.is_signed() {
-            failure.to_violation() == failed.to_violation()
+            failure.clone() == failed.clone()
         } else {
             failure.invariant != DETERMINISTIC || failed.invariant == DETERMINISTIC
         };
@@ -143,7 +141,7 @@ fn record_and_confirm(runner: &Runner<'_>, entry: &Entry, failed: &Failure) -> F
         (failure, confirmation) = find_handler(scenario, &failure, &mut trace);
     }
 
-    FailedRun {
+    Failure {
         replays: confirmation == Confirmation::Replays,
         stalls: confirmation == Confirmation::Stalls,
         ..unreplayed(entry, &failure, trace)
@@ -154,9 +152,9 @@ fn record_and_confirm(runner: &Runner<'_>, entry: &Entry, failed: &Failure) -> F
 /// replay differs from the run.
 fn confirm(
     scenario: &AnyScenario,
-    found: &Failure,
+    found: &Violation,
     trace: &mut Vec<AnyStep>,
-) -> Result<(Failure, Confirmation), String> {
+) -> Result<(Violation, Confirmation), String> {
     // No step of a stall violates anything and the trace may be long, so replay it without invariants.
     if scenario.progress_named(&found.invariant).is_some() {
         return match replay_all(&without_monitors(scenario), trace) {
@@ -168,15 +166,15 @@ fn confirm(
         };
     }
 
-    let summary = format!("broke `{}` ({})", found.invariant, found.text());
+    let summary = format!("broke `{}` ({})", found.invariant, found.reason.clone());
     match replayed(&replay_scenario(scenario, found), trace, Some(&found.invariant)) {
         // A replay also checks the ticks that a run has skipped, so it may end earlier.
-        Replayed::Fails { steps, failure } => {
+        Replay::Breaks { steps, violation: failure } => {
             trace.truncate(steps);
             Ok((failure, Confirmation::Replays))
         }
-        Replayed::RanToEnd => Err(format!("{summary}, and its replay does not")),
-        Replayed::Diverges(divergence) => Err(format!(
+        Replay::RanToEnd => Err(format!("{summary}, and its replay does not")),
+        Replay::WentAnotherWay(divergence) => Err(format!(
             "{summary}, and when it is replayed, step {} ({}) cannot happen: {}",
             divergence.at + 1,
             divergence.step,
@@ -188,29 +186,29 @@ fn confirm(
 /// Ends a trace at its first nondeterministic handler, and adds that to how it was `noticed`.
 fn find_handler(
     scenario: &AnyScenario,
-    noticed: &Failure,
+    noticed: &Violation,
     trace: &mut Vec<AnyStep>,
-) -> (Failure, Confirmation) {
+) -> (Violation, Confirmation) {
     // This replay calls each handler twice.
     let difference = match replayed(&without_monitors(scenario), trace, Some(DETERMINISTIC)) {
-        Replayed::Fails { steps, failure } if failure.invariant == DETERMINISTIC => {
+        Replay::Breaks { steps, violation: failure } if failure.invariant == DETERMINISTIC => {
             trace.truncate(steps);
             return (failure.noticed_by(noticed), Confirmation::Replays);
         }
-        Replayed::Diverges(divergence) => changed_message(&divergence),
-        Replayed::Fails { .. } | Replayed::RanToEnd => None,
+        Replay::WentAnotherWay(divergence) => changed_message(&divergence),
+        Replay::Breaks { .. } | Replay::RanToEnd => None,
     };
 
     let message = difference.map(|it| format!("; a message differs ({it})")).unwrap_or_default();
     let reason = format!(
         "{}{message}: a handler depends on something besides its arguments",
-        noticed.text()
+        noticed.reason.clone()
     );
     (nondeterministic(reason), Confirmation::Unconfirmed)
 }
 
 /// A failure and its steps, with the panics of the run.
-type Recorded = ((Failure, Vec<AnyStep>), Vec<RecordedPanic>);
+type Recorded = ((Violation, Vec<AnyStep>), Vec<RecordedPanic>);
 
 fn keep_unreplayable(runner: &Runner<'_>, recorded: Option<Recorded>) {
     let Some(((found, steps), panics)) = recorded else { return };
@@ -221,7 +219,7 @@ fn keep_unreplayable(runner: &Runner<'_>, recorded: Option<Recorded>) {
 }
 
 /// Repeats a run of nondeterministic handlers until it fails, or the budget is spent.
-fn fail_again(runner: &Runner<'_>, entry: &Entry, failed: &Failure) -> Option<Recorded> {
+fn fail_again(runner: &Runner<'_>, entry: &Entry, failed: &Violation) -> Option<Recorded> {
     let attempts = || {
         let mut steps = 0;
         while steps < RETRY_STEPS {
@@ -259,7 +257,7 @@ fn changed_message(ReplayDivergence { step, enabled, .. }: &ReplayDivergence) ->
 /// were already reached. They are removed so that they cannot cause an unrelated panic.
 pub(super) fn replay_scenario<'a>(
     scenario: &'a AnyScenario,
-    violation: &Failure,
+    violation: &Violation,
 ) -> Cow<'a, AnyScenario> {
     let mut scenario = violation.with_cuts(scenario);
     if violation.invariant != NO_PANIC {

@@ -3,15 +3,15 @@
 use serde::{Deserialize, Serialize};
 
 use crate::protocol::Span;
-use crate::scenario::Failure;
+use crate::scenario::Violation;
 use crate::simulate::plan::strategy::shortest_fault_phase;
 use crate::simulate::plan::traits::RunTraits;
 use crate::simulate::run::PreparedScenario;
 use crate::simulate::run::deadline::{Stall, TIMEOUT_FACTOR};
-use crate::simulate::run::outcome::RunOutcome;
+use crate::simulate::run::outcome::Outcome;
 use crate::simulate::run::stalls::RunRules;
 use crate::simulate::{Latency, Plan, RunKey};
-use crate::system::Replayed;
+use crate::system::Replay;
 use crate::system::replay::ReplayDivergence;
 use crate::system::untyped::AnyScenario;
 use crate::system::untyped::numbered_cluster::{Journal, RecordLevel};
@@ -52,8 +52,8 @@ pub enum StallKind {
 
 impl StallKind {
     /// Classifies a run that has had more time.
-    fn of(outcome: RunOutcome, goal: &str) -> StallKind {
-        match outcome.failure {
+    fn of(outcome: Outcome, goal: &str) -> StallKind {
+        match outcome.violation {
             Some(found) if found.invariant == goal => StallKind::Stuck,
             None if !outcome.cut_short && !outcome.at_constraint => StallKind::Slow,
             Some(_) | None => StallKind::Unknown,
@@ -83,10 +83,10 @@ impl Rerun {
         plan: &Plan,
         key: RunKey,
         goal: &str,
-    ) -> Option<(Rerun, Failure)> {
+    ) -> Option<(Rerun, Violation)> {
         let (result, journal) =
             PreparedScenario::new(scenario).record(plan, key, Some(goal), RecordLevel::Last);
-        let violation = result.outcome.failure.filter(|found| found.invariant == goal)?;
+        let violation = result.outcome.violation.filter(|found| found.invariant == goal)?;
         let is_stuck = result.stall.is_some_and(Stall::is_stuck);
         let later = if is_stuck { StallKind::Stuck } else { StallKind::Unknown };
         let (seed, run) = key.streams();
@@ -130,14 +130,14 @@ impl Rerun {
 
     /// Repeats the run, and reports whether it misses `goal`, reaches it, or ends for another
     /// reason.
-    pub(crate) fn replay(&self, scenario: &AnyScenario, goal: &str) -> Replayed {
+    pub(crate) fn replay(&self, scenario: &AnyScenario, goal: &str) -> Replay {
         let (outcome, journal) = self.count(scenario, goal);
         let steps = journal.count as usize;
-        let why = match outcome.failure {
+        let why = match outcome.violation {
             Some(failure) if failure.invariant == goal => {
-                return Replayed::Fails { steps, failure };
+                return Replay::Breaks { steps, violation: failure };
             }
-            Some(other) => other.text(),
+            Some(other) => other.reason.clone(),
             None if outcome.cut_short => {
                 format!(
                     "the run is truncated after {}",
@@ -152,15 +152,15 @@ impl Rerun {
                  down, which the scenario does not allow: remove the file, or allow drops"
                     .to_string()
             }
-            None => return Replayed::RanToEnd,
+            None => return Replay::RanToEnd,
         };
         match journal.steps.into_iter().next_back() {
             Some(step) => {
                 let at = steps.saturating_sub(1);
                 let enabled = Vec::new();
-                Replayed::Diverges(Box::new(ReplayDivergence { at, step, why, enabled }))
+                Replay::WentAnotherWay(Box::new(ReplayDivergence { at, step, why, enabled }))
             }
-            None => Replayed::RanToEnd,
+            None => Replay::RanToEnd,
         }
     }
 
@@ -215,7 +215,7 @@ impl Rerun {
             return false;
         }
         let outcome = PreparedScenario::new(scenario).run(&self.plan, self.key(), Some(goal));
-        outcome.failure.is_none() && !outcome.cut_short && !outcome.at_constraint
+        outcome.violation.is_none() && !outcome.cut_short && !outcome.at_constraint
     }
 
     /// Tries the plan with other random streams, and returns the first run that misses `goal`.
@@ -223,18 +223,18 @@ impl Rerun {
         &self,
         scenario: &AnyScenario,
         goal: &str,
-    ) -> Option<(Rerun, Failure)> {
+    ) -> Option<(Rerun, Violation)> {
         self.similar_runs(Rerun::REPETITIONS)
             .find_map(|run| Rerun::failing(scenario, &self.plan, run, goal))
     }
 
     /// Repeats the run, recording only the number of steps and the last one.
-    pub(crate) fn count(&self, scenario: &AnyScenario, goal: &str) -> (RunOutcome, Journal) {
+    pub(crate) fn count(&self, scenario: &AnyScenario, goal: &str) -> (Outcome, Journal) {
         self.repeat(scenario, goal, RecordLevel::Last)
     }
 
     /// Repeats the run and records every step.
-    pub(crate) fn record(&self, scenario: &AnyScenario, goal: &str) -> (RunOutcome, Journal) {
+    pub(crate) fn record(&self, scenario: &AnyScenario, goal: &str) -> (Outcome, Journal) {
         self.repeat(scenario, goal, RecordLevel::All)
     }
 
@@ -245,7 +245,7 @@ impl Rerun {
         scenario: &AnyScenario,
         goal: &str,
         level: RecordLevel,
-    ) -> (RunOutcome, Journal) {
+    ) -> (Outcome, Journal) {
         let run = |rules| {
             let prepared = PreparedScenario::with_rules(scenario, rules);
             prepared.run_recorded(&self.plan, self.key(), Some(goal), level)
@@ -265,8 +265,8 @@ impl Rerun {
         if self.is_as_saved(&former, goal) && !is_repaired() { former } else { current }
     }
 
-    fn is_as_saved(&self, (outcome, journal): &(RunOutcome, Journal), goal: &str) -> bool {
+    fn is_as_saved(&self, (outcome, journal): &(Outcome, Journal), goal: &str) -> bool {
         journal.count == self.steps
-            && outcome.failure.as_ref().is_some_and(|violation| violation.invariant == goal)
+            && outcome.violation.as_ref().is_some_and(|violation| violation.invariant == goal)
     }
 }

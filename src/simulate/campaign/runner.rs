@@ -5,7 +5,7 @@ use std::sync::{Arc, OnceLock};
 use splitbrain_invariants::interrupt::{Interrupt, abandon};
 
 use crate::protocol::Span;
-use crate::scenario::Failure;
+use crate::scenario::Violation;
 use crate::scenario::audit::KnownViolation;
 use crate::scenario::facts::TailRuns;
 use crate::scenario::unreplayable::UnreplayableRun;
@@ -15,8 +15,8 @@ use crate::simulate::campaign::entry::Entry;
 use crate::simulate::campaign::kinds::WriteFile;
 use crate::simulate::campaign::sampler::{PACED_PER_TIMED, PacedRuns, RunId, RunKey, Sampler};
 use crate::simulate::campaign::totals::chain_digest;
-use crate::simulate::campaign::{Campaign, FailedRun};
-use crate::simulate::counts::{Counts, raise};
+use crate::simulate::campaign::{Campaign, Failure};
+use crate::simulate::counts::raise;
 use crate::simulate::plan::Plan;
 use crate::simulate::plan::fitted::FittedStrategies;
 use crate::simulate::plan::sampled::SampledRun;
@@ -24,7 +24,7 @@ use crate::simulate::plan::strategy::PlanStrategy;
 use crate::simulate::plan::time_scale::Fit;
 use crate::simulate::run::PreparedScenario;
 use crate::simulate::run::allowance::Allowance;
-use crate::simulate::run::outcome::{RunOutcome, RunResult};
+use crate::simulate::run::outcome::{Outcome, RunResult};
 use crate::simulate::run::recovery_check::{UndecidedSample, checks_liveness};
 use crate::system::Unaccepted;
 use crate::system::untyped::AnyScenario;
@@ -35,7 +35,7 @@ use crate::system::untyped::numbered_cluster::{Listener, RecordLevel};
 pub(crate) struct KnownRun {
     pub(crate) id: RunId,
     pub(crate) name: &'static str,
-    pub(crate) violation: Failure,
+    pub(crate) violation: Violation,
 }
 
 /// What one sampled run has cost and found, by its rows in the table of runs.
@@ -47,12 +47,12 @@ pub(super) struct RunCost {
 }
 
 impl RunCost {
-    fn of(run: SampledRun<'_>, outcome: &RunOutcome) -> RunCost {
+    fn of(run: SampledRun<'_>, outcome: &Outcome) -> RunCost {
         RunCost {
             kind: run.kind.name,
             scale: run.scale.name(),
             steps: outcome.tally.steps,
-            failed: outcome.failure.is_some(),
+            failed: outcome.violation.is_some(),
         }
     }
 
@@ -83,7 +83,7 @@ pub(super) struct Runner<'a> {
     /// Measured by the first run, so that a time limit can interrupt it.
     pub(super) fitted: OnceLock<Arc<FittedStrategies>>,
     /// The failure that was recorded for its announcement, and need not be recorded again.
-    pub(super) announced: OnceLock<FailedRun>,
+    pub(super) announced: OnceLock<Failure>,
 }
 
 /// A requested run and the paced and tail runs that follow it, up to the first failure.
@@ -91,8 +91,7 @@ pub(super) struct Round {
     /// Its first run that left recovery undecided.
     pub(super) undecided: Option<Entry>,
     /// The combined outcome.
-    pub(super) outcome: RunOutcome,
-    pub(super) counts: Counts,
+    pub(super) outcome: Outcome,
     pub(super) unaccepted: Unaccepted,
     /// The fingerprint of the requested run alone.
     pub(super) first_digest: u64,
@@ -188,13 +187,13 @@ impl<'a> Runner<'a> {
         let key = run.key;
         let (plan, result) = run.sample(self.campaign.only.as_deref());
         let Some(result) = result else { return self.repeat(key, plan) };
-        if !self.campaign.twice || run.is_paced() && result.outcome.failure.is_some() {
+        if !self.campaign.twice || run.is_paced() && result.outcome.violation.is_some() {
             return self.conclude(key, plan, result);
         }
 
         let (entry, mut repeated) = self.repeat(key, plan);
         // The recorded plan does not show that its sampling was cut off.
-        repeated.counts.cut_off_failovers += result.counts.cut_off_failovers;
+        repeated.outcome.counts.cut_off_failovers += result.outcome.counts.cut_off_failovers;
         (entry, repeated)
     }
 
@@ -216,14 +215,14 @@ impl<'a> Runner<'a> {
         }
 
         if self.varies {
-            let RunResult { outcome, counts, .. } = &mut result;
+            let outcome = &mut result.outcome;
             let is_partial = outcome.cut_short || outcome.at_constraint;
             let length = if is_partial { plan.stormy.min(outcome.lasted) } else { plan.stormy };
-            raise(&mut counts.longest_fault_phase_micros, length.as_micros().max(1));
+            raise(&mut outcome.counts.longest_fault_phase_micros, length.as_micros().max(1));
             let is_short = self.fitted().of(key.id).full_length() > Some(plan.stormy);
-            counts.shortened_fault_phases += u64::from(is_short && !is_stopped);
+outcome.counts.shortened_fault_phases += u64::from(is_short && !is_stopped);
         }
-        result.counts.spent_allowances += u64::from(is_stopped);
+        result.outcome.counts.spent_allowances += u64::from(is_stopped);
         (Entry::new(key, plan), result)
     }
 
@@ -273,14 +272,14 @@ impl<'a> Runner<'a> {
         }
 
         if self.adds_paced
-            && round.outcome.failure.is_none()
+            && round.outcome.violation.is_none()
             && let Err(why) = Interrupt::default().run(|| self.add_paced(&mut round, run))
         {
             AbandonedRound::add_earlier(&round);
             abandon(why);
         }
         // Latency matters only to a protocol that sends messages.
-        if self.adds_tail && round.outcome.failure.is_none() && round.outcome.tally.delivered > 0 {
+        if self.adds_tail && round.outcome.violation.is_none() && round.outcome.tally.delivered > 0 {
             self.add_tail(&mut round, key);
         }
         round
@@ -288,7 +287,7 @@ impl<'a> Runner<'a> {
 
     fn begin_round(&self, entry: Entry, mut result: RunResult, is_paced: bool) -> Round {
         let known = Vec::from_iter(self.take_known(&entry, &mut result));
-        let RunResult { outcome, counts, unaccepted, .. } = result;
+        let RunResult { outcome, unaccepted, .. } = result;
         let paced = is_paced.then_some(PacedRuns { runs: 1, steps: outcome.tally.steps });
         Round {
             undecided: outcome.recovery_undecided.then(|| entry.clone()),
@@ -296,7 +295,6 @@ impl<'a> Runner<'a> {
             paced: paced.unwrap_or_default(),
             tail: TailRuns::default(),
             outcome,
-            counts,
             unaccepted,
             entry,
             known,
@@ -305,35 +303,35 @@ impl<'a> Runner<'a> {
     }
 
     /// Executes the campaign's run with this number, without the runs that follow it.
-    pub(super) fn outcome_of(&self, run: u64) -> (Entry, RunOutcome) {
+    pub(super) fn outcome_of(&self, run: u64) -> (Entry, Outcome) {
         let (entry, result) = self.execute(self.look_up(RunKey::decode(self.campaign.seed, run)));
         (entry, result.outcome)
     }
 
-    pub(super) fn find_known(&self, found: &Failure) -> Option<&KnownViolation> {
+    pub(super) fn find_known(&self, found: &Violation) -> Option<&KnownViolation> {
         KnownViolation::find(self.known.iter().copied(), self.prepared.scenario, found)
     }
 
     fn take_known(&self, entry: &Entry, result: &mut RunResult) -> Option<KnownRun> {
-        let RunResult { outcome, counts, .. } = result;
-        let name = self.find_known(outcome.failure.as_ref()?)?.name();
-        let violation = outcome.failure.take()?;
-        counts.known.insert(name.to_string(), 1);
-        outcome.failure = self.hidden_by(&violation, entry, outcome.tally.steps);
+        let outcome = &mut result.outcome;
+        let name = self.find_known(outcome.violation.as_ref()?)?.name();
+        let violation = outcome.violation.take()?;
+outcome.counts.known.insert(name.to_string(), 1);
+        outcome.violation = self.hidden_by(&violation, entry, outcome.tally.steps);
         // As for any failed run, a check of convergence is not missing.
         outcome.asked_to_settle = 1;
         Some(KnownRun { id: entry.key().id, name, violation })
     }
 
     /// Returns a new violation in the same step as a known one, since a run reports only the first.
-    fn hidden_by(&self, known: &Failure, entry: &Entry, steps: u64) -> Option<Failure> {
+    fn hidden_by(&self, known: &Violation, entry: &Entry, steps: u64) -> Option<Violation> {
         let mut scenario = self.prepared.scenario.clone();
         scenario.simulation.steps = steps;
         let mut found = known.clone();
         while self.find_known(&found).is_some() {
             scenario.find_invariant(&found.invariant).filter(|_| self.campaign.only.is_none())?;
             scenario.invariants.retain(|other| other.name != found.invariant);
-            found = PreparedScenario::new(&scenario).run(&entry.plan, entry.key(), None).failure?;
+            found = PreparedScenario::new(&scenario).run(&entry.plan, entry.key(), None).violation?;
         }
         Some(found)
     }
@@ -359,7 +357,7 @@ impl<'a> Runner<'a> {
             round.outcome.tally.add(&outcome.tally);
             round.outcome.digest = chain_digest(round.outcome.digest, outcome.digest);
             self.add_findings(round, entry, result);
-            if round.outcome.failure.is_some() {
+            if round.outcome.violation.is_some() {
                 return;
             }
             // Stop if an average run would take the total further from the budget.
@@ -372,7 +370,7 @@ impl<'a> Runner<'a> {
     /// Adds tail runs until they have used their budget of steps.
     fn add_tail(&self, round: &mut Round, timed: RunKey) {
         let budget = self.strategy.tail_budget(timed.id.timed(), round.outcome.tally.steps);
-        while round.tail.need_more(budget) && round.outcome.failure.is_none() {
+        while round.tail.need_more(budget) && round.outcome.violation.is_none() {
             let run = self.look_up(timed.followed_by(RunId::Tail, round.tail.runs));
             let (entry, result) = self.execute(run);
             round.runs.push(RunCost::of(run, &result.outcome));
@@ -385,15 +383,14 @@ impl<'a> Runner<'a> {
     /// Adds what a paced run or a tail run has found to its round.
     fn add_findings(&self, round: &mut Round, entry: Entry, mut result: RunResult) {
         round.known.extend(self.take_known(&entry, &mut result));
-        let RunResult { outcome, counts, unaccepted, .. } = result;
+        let RunResult { outcome, unaccepted, .. } = result;
         if outcome.recovery_undecided {
             round.undecided.get_or_insert_with(|| entry.clone());
         }
-        if outcome.failure.is_some() {
+        if outcome.violation.is_some() {
             round.entry = entry;
         }
         round.outcome.add_findings(outcome);
-        round.counts.merge(&counts);
         round.unaccepted.intersect(&unaccepted);
     }
 }
@@ -409,14 +406,13 @@ pub(in crate::simulate) fn sampled_plan(
     fitted.run(&PreparedScenario::new(scenario), key).whole_plan()
 }
 
-impl RunOutcome {
+impl Outcome {
     /// Adds the results of a run, without its tally and digest, to the timed run that it follows.
-    fn add_findings(&mut self, added: RunOutcome) {
+    fn add_findings(&mut self, added: Outcome) {
         // No `..`, so that a new field is a compile error here. Virtual time and client metrics
         // describe timed runs: under constant faults they say nothing about a protocol.
-        let RunOutcome {
-            failure,
-            tally: _,
+        let Outcome {
+violation, tally: _, counts,
             goals,
             marks,
             lasted: _,
@@ -430,7 +426,8 @@ impl RunOutcome {
             measures: _,
             digest: _,
         } = added;
-        self.failure = failure;
+        self.violation = violation;
+self.counts.merge(&counts);
         self.goals.iter_mut().zip(goals).for_each(|(reached, also)| *reached |= also);
         for (mark, times) in marks {
             *self.marks.entry(mark).or_default() += times;

@@ -7,11 +7,11 @@ use std::thread;
 use splitbrain_invariants::interrupt::Interrupt;
 
 use crate::observer::PollBudget;
-use crate::scenario::Failure;
+use crate::scenario::Violation;
 use crate::simulate::campaign::pool::{Ended, Pool, worker};
 use crate::simulate::campaign::recording::repeat_failure;
 use crate::simulate::campaign::runner::Runner;
-use crate::simulate::campaign::{Campaign, FailedRun};
+use crate::simulate::campaign::{Campaign, Failure};
 use crate::simulate::{RunId, RunKey, Sampler};
 use crate::system::untyped::AnyScenario;
 
@@ -46,10 +46,10 @@ impl Sequel {
     pub(crate) fn run_after(
         &self,
         scenario: &AnyScenario,
-        failure: &FailedRun,
-        is_wanted: &(dyn Fn(&Failure) -> bool + Sync),
+        failure: &Failure,
+        is_wanted: &(dyn Fn(&Violation) -> bool + Sync),
         limits: &SequelLimits,
-        receive: &mut dyn FnMut(Option<FailedRun>) -> bool,
+        receive: &mut dyn FnMut(Option<Failure>) -> bool,
     ) {
         let Ok(runner) = Runner::new(scenario, &self.campaign, self.sampler) else { return };
         let first = RunId::of(failure.run).timed().saturating_add(1);
@@ -61,7 +61,7 @@ impl Sequel {
             let key = RunKey::decode(failure.seed, self.sampler.run_number(run));
             within_polls(&polls_left, pool.interrupt(run, &limits.interrupt), &|| {
                 let round = runner.sampled_round(key);
-                let violation = round.outcome.failure.filter(is_wanted);
+                let violation = round.outcome.violation.filter(is_wanted);
                 violation.and_then(|found| repeat_failure(&runner, &round.entry, &found))
             })
         };
@@ -93,8 +93,8 @@ impl Sequel {
 fn within_polls(
     left: &Arc<AtomicU64>,
     limits: Interrupt,
-    round: &dyn Fn() -> Option<FailedRun>,
-) -> Ended<Option<FailedRun>> {
+    round: &dyn Fn() -> Option<Failure>,
+) -> Ended<Option<Failure>> {
     let polls = Arc::<AtomicU64>::default();
     let is_spent = {
         let (polls, left) = (Arc::clone(&polls), Arc::clone(left));

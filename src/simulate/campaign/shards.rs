@@ -17,7 +17,7 @@ use crate::simulate::campaign::runner::{Round, Runner};
 use crate::simulate::campaign::sampler::Sampler;
 use crate::simulate::campaign::state::CampaignState;
 use crate::simulate::campaign::totals::{CampaignTotals, Resumed, capture_in, chain_digest};
-use crate::simulate::run::outcome::RunOutcome;
+use crate::simulate::run::outcome::Outcome;
 use crate::system::untyped::AnyScenario;
 
 /// Executes a shard's remaining runs. Returns its state, and the reason if the observer stopped it.
@@ -72,9 +72,9 @@ pub(crate) fn append(
         for (index, kept) in results.kept.iter().enumerate() {
             let saved = kept.failure(scenario);
             if saved.is_panic()
-                && let (entry, RunOutcome { failure: Some(failure), .. }) =
+                && let (entry, Outcome { violation: Some(failure), .. }) =
                     runner.outcome_of(kept.run)
-                && failure.text() == saved.text()
+                && failure.reason.clone() == saved.reason.clone()
             {
                 kinds.refresh(index, entry, failure);
             }

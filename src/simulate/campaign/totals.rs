@@ -6,7 +6,7 @@ use crate::scenario::capturing::Capture;
 use crate::scenario::facts::Note;
 use crate::scenario::text::intern;
 use crate::scenario::verdict::Evidence;
-use crate::scenario::{DETERMINISTIC, Failure};
+use crate::scenario::{DETERMINISTIC, Violation};
 use crate::simulate::campaign::abandoned::AbandonedRound;
 use crate::simulate::campaign::entry::Entry;
 use crate::simulate::campaign::fitted::Fitted;
@@ -63,7 +63,7 @@ pub(in crate::simulate) struct CampaignTotals {
     pub(in crate::simulate) digest: u64,
     pub(in crate::simulate) first_digest: u64,
     /// A run that failed while an earlier one was interrupted. The totals end before it.
-    pub(super) later_failure: Option<(Entry, Failure)>,
+    pub(super) later_failure: Option<(Entry, Violation)>,
     /// The round that has ended the campaign as inconclusive. The totals end before it too.
     pub(super) abandoned: Option<Box<AbandonedRound>>,
 }
@@ -242,7 +242,7 @@ impl CampaignTotals {
         for (index, kept) in kept.iter().enumerate() {
             if kept.invariant != DETERMINISTIC {
                 let (entry, outcome) = runner.outcome_of(kept.run);
-                let same = outcome.failure.filter(|failure| failure.invariant == kept.invariant);
+                let same = outcome.violation.filter(|failure| failure.invariant == kept.invariant);
                 kinds.refresh(index, entry, same.ok_or_else(|| changed(kept.run))?);
             }
         }
@@ -307,7 +307,7 @@ pub(crate) fn from_saved(
 ) -> Result<Simulation, String> {
     let mut totals = CampaignTotals::new(scenario);
     totals.load(results, campaign)?;
-    let violation = results.kept.first().map(|kept| kept.failure(scenario).to_violation());
+    let violation = results.kept.first().map(|kept| kept.failure(scenario));
     let evidence = totals.evidence(scenario, campaign, violation.as_ref(), Some(why.to_string()));
     let known = results.counts.known.iter().map(|(name, runs)| {
         Note::Other(format!("{} ended at the known violation {name}", pluralize(*runs, "run")))

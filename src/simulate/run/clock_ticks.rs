@@ -134,7 +134,7 @@ impl Run<'_> {
         self.clients.forget_refusals();
         let quiescent = self.checks.has_quiescent && self.is_quiescent();
         if self.cluster.check(change, quiescent, false, &mut self.output) == StepResult::Violated {
-            self.outcome.failure = self.cluster.violation();
+            self.outcome.violation = self.cluster.violation();
         }
         if self.progressed() {
             let ticks_ago = self.ticks.late.iter().map(|clock| clock.due - clock.time).max();

@@ -115,7 +115,7 @@ fn goal_recurs(scenario: &AnyScenario) -> Recurrence {
         let mut run = Run::new(&prepared, &mut *cluster, &plan, key, only);
         run.execute();
         let outcome = &run.outcome;
-        let has_panicked = outcome.failure.iter().any(|it| Some(it.invariant.as_str()) != only);
+        let has_panicked = outcome.violation.iter().any(|it| Some(it.invariant.as_str()) != only);
         if run.progressed() && run.has_served_all() {
             Recurrence::Recurs
         } else if outcome.cut_short || outcome.at_constraint || has_panicked {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::protocol::Span;
-use crate::scenario::{Failure, FaultKinds, Violation};
+use crate::scenario::{Violation, FaultKinds};
 use crate::simulate::counts::Counts;
 use crate::simulate::run::deadline::Stall;
 use crate::simulate::run::measures::Measures;
@@ -48,52 +48,12 @@ pub struct Outcome {
     pub digest: u64,
 }
 
-/// An [`Outcome`] whose violation is in the engine's own terms.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct RunOutcome {
-    pub(crate) failure: Option<Failure>,
-    pub(crate) tally: Tally,
-    pub(crate) goals: Vec<bool>,
-    pub(crate) marks: BTreeMap<&'static str, u64>,
-    pub(crate) lasted: Span,
-    pub(crate) quiet: u64,
-    pub(crate) came_to_rest: bool,
-    pub(crate) unmoved: Vec<usize>,
-    pub(crate) asked_to_settle: u64,
-    pub(crate) recovery_undecided: bool,
-    pub(crate) cut_short: bool,
-    pub(crate) at_constraint: bool,
-    pub(crate) measures: Measures,
-    pub(crate) digest: u64,
-}
-
-impl From<RunResult> for Outcome {
-    fn from(RunResult { outcome: run, counts, .. }: RunResult) -> Outcome {
-        Outcome {
-            counts,
-            violation: run.failure.as_ref().map(Failure::to_violation),
-            tally: run.tally,
-            goals: run.goals,
-            marks: run.marks,
-            lasted: run.lasted,
-            quiet: run.quiet,
-            came_to_rest: run.came_to_rest,
-            unmoved: run.unmoved,
-            asked_to_settle: run.asked_to_settle,
-            recovery_undecided: run.recovery_undecided,
-            cut_short: run.cut_short,
-            at_constraint: run.at_constraint,
-            measures: run.measures,
-            digest: run.digest,
-        }
-    }
-}
-
-impl RunOutcome {
+impl Outcome {
     /// Returns the outcome before the first step.
-    pub(super) fn initial() -> RunOutcome {
-        RunOutcome {
-            failure: None,
+    pub(super) fn initial() -> Outcome {
+        Outcome {
+            violation: None,
+ counts: Counts::default(),
             tally: Tally::default(),
             goals: Vec::new(),
             marks: BTreeMap::new(),
@@ -114,8 +74,7 @@ impl RunOutcome {
 /// The result of a run, with what only a campaign needs.
 #[derive(PartialEq)]
 pub(in crate::simulate) struct RunResult {
-    pub(in crate::simulate) outcome: RunOutcome,
-    pub(in crate::simulate) counts: Counts,
+    pub(in crate::simulate) outcome: Outcome,
     pub(in crate::simulate) unaccepted: Unaccepted,
     /// The time at which its allowance has stopped the run, before recovery was checked.
     pub(in crate::simulate) stopped_at: Option<Span>,

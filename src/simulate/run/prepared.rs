@@ -8,7 +8,7 @@ use crate::simulate::run::allowance::{Allowance, RunLimits};
 use crate::simulate::run::clients::healed_think;
 use crate::simulate::run::clock_ticks::TICKS_PER_STEP;
 use crate::simulate::run::excuse::Recurrence;
-use crate::simulate::run::outcome::{RunOutcome, RunResult};
+use crate::simulate::run::outcome::{Outcome, RunResult};
 use crate::simulate::run::recovery_check::{CheckedTick, RecoveryCheck};
 use crate::simulate::run::stalls::RunRules;
 use crate::simulate::{Plan, RunKey};
@@ -58,7 +58,7 @@ impl<'a> PreparedScenario<'a> {
 
     /// Executes one run of `plan`. `key` has the seed and the run number. The run ends at the
     /// first violation, of the invariant `only` if that is given.
-    pub(crate) fn run(&self, plan: &Plan, key: RunKey, only: Option<&str>) -> RunOutcome {
+    pub(crate) fn run(&self, plan: &Plan, key: RunKey, only: Option<&str>) -> Outcome {
         self.execute(plan, key, only, RecordLevel::Nothing, None).0.outcome
     }
 
@@ -69,7 +69,7 @@ impl<'a> PreparedScenario<'a> {
         key: RunKey,
         only: Option<&str>,
         level: RecordLevel,
-    ) -> (RunOutcome, Journal) {
+    ) -> (Outcome, Journal) {
         let (result, journal) = self.record(plan, key, only, level);
         (result.outcome, journal)
     }
@@ -104,14 +104,14 @@ impl<'a> PreparedScenario<'a> {
         only: Option<&str>,
         level: RecordLevel,
     ) -> Option<Journal> {
-        let (scenario, skipped) = (self.scenario, result.counts.skipped_ticks);
+        let (scenario, skipped) = (self.scenario, result.outcome.counts.skipped_ticks);
         let may_have_progressed = result.stall.is_some() && !scenario.has_progress_event();
         let may_have_ended = scenario.has_constraint() || may_have_progressed;
-        if skipped == 0 || result.outcome.failure.is_none() || !may_have_ended {
+        if skipped == 0 || result.outcome.violation.is_none() || !may_have_ended {
             return None;
         }
         if skipped / TICKS_PER_STEP > scenario.simulation.steps {
-            (result.outcome.failure, result.stall, result.outcome.cut_short) = (None, None, true);
+            (result.outcome.violation, result.stall, result.outcome.cut_short) = (None, None, true);
             return None;
         }
 
@@ -129,7 +129,7 @@ impl<'a> PreparedScenario<'a> {
     /// violation, replaces `outcome` with that of the shorter run, and returns its steps.
     pub(super) fn check_within_constraint(
         &self,
-        outcome: &mut RunOutcome,
+        outcome: &mut Outcome,
         (recovery, last_tick): (RecoveryCheck, CheckedTick),
         plan: &Plan,
         key: RunKey,
@@ -155,8 +155,8 @@ impl<'a> PreparedScenario<'a> {
         run.checks.recovery = RecoveryCheck::AtStepLimit;
         run.execute();
         let shorter = run.finish().0.outcome;
-        if shorter.failure.is_some() {
-            *outcome = shorter;
+        if shorter.violation.is_some() {
+            *outcome = Outcome { counts: std::mem::take(&mut outcome.counts), ..shorter };
             return Some(repeated.journal());
         }
 

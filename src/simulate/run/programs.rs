@@ -94,7 +94,7 @@ impl PreparedScenario<'_> {
         let mut run = Run::new(self, &mut *cluster, plan, key, only);
         run.programs.as_mut()?.is_prompt = true;
         run.execute();
-        let has_passed = run.outcome.failure.is_none() && run.progressed();
+        let has_passed = run.outcome.violation.is_none() && run.progressed();
         has_passed.then_some(run.programs.as_ref()?.backoff)
     }
 }

@@ -1,7 +1,7 @@
 //! Decides the progress goal of a run, and the goals of its [audit](crate::scenario::audit).
 
 use crate::protocol::{ClientId, NodeId, Span};
-use crate::scenario::Failure;
+use crate::scenario::Violation;
 use crate::scenario::audit::RunStatus;
 use crate::simulate::Tally;
 use crate::simulate::run::Run;
@@ -56,7 +56,7 @@ impl Run<'_> {
         if reason.is_some() {
             self.deadline.stall = Some(self.stall(missed));
         }
-        self.outcome.failure = reason.map(|error| Failure::because(progress.name, error.into()));
+        self.outcome.violation = reason.map(|error| Violation::because(progress.name, error.into()));
     }
 
     /// Shows the step that `me` has just taken to the audit, before its messages are sent.

@@ -6,7 +6,7 @@ use crate::protocol::cuts::Cuts;
 use crate::protocol::{Links, NodeId};
 use crate::recovery::{Origin, Recovery, SHORTENING_STATES, UnfinishedRun, sample_failure};
 use crate::scenario::verdict::Omission;
-use crate::scenario::{Failure, Faults, InvariantKind, Scope};
+use crate::scenario::{Violation, Faults, InvariantKind, Scope};
 use crate::simulate::plan::permanent_cuts;
 use crate::simulate::plan::traits::RunTraits;
 use crate::simulate::run::event_queue::{Delivery, SimEvent};
@@ -129,7 +129,7 @@ impl PreparedScenario<'_> {
         let mut run = Run::new(self, &mut *cluster, plan, key, only);
         run.checks.ends_if_undecided = true;
         run.execute();
-        let invariant = self.scenario.find_invariant(&run.finish().0.outcome.failure?.invariant)?;
+        let invariant = self.scenario.find_invariant(&run.finish().0.outcome.violation?.invariant)?;
         invariant.recovery_rules()?;
         let trace = cluster.journal().steps;
         let (state, _) = SearchState::after_trace(self.scenario, &trace);
@@ -168,7 +168,7 @@ impl Run<'_> {
         if self.scenario.faults.restarts == 0 && !self.may_stay_down() {
             for node in self.scenario.node_ids() {
                 let would_restart = !self.nodes[node.index()].up && !self.faults.stays_down(node);
-                if would_restart && self.outcome.failure.is_none() {
+                if would_restart && self.outcome.violation.is_none() {
                     self.restart(node);
                 }
             }
@@ -280,7 +280,7 @@ impl Run<'_> {
             .filter(|invariant| is_due(invariant) && only.is_none_or(|only| only == invariant.name))
         {
             let failure = match &invariant.scope {
-                _ if self.outcome.failure.is_some() => return,
+                _ if self.outcome.violation.is_some() => return,
                 _ if invariant.kind() == InvariantKind::Recovers => {
                     let world = world.get_or_insert_with(|| self.cluster.world(&self.in_flight()));
                     let monitor = scenario
@@ -299,7 +299,7 @@ impl Run<'_> {
                     match failure {
                         Ok(run) => run.map(|run| run.failure(scenario, invariant.name)),
                         Err(_) if self.checks.ends_if_undecided => {
-                            Some(Failure::stated(invariant.name, "it is undecided".to_string()))
+                            Some(Violation::new(invariant.name, "it is undecided".to_string()))
                         }
                         Err(_) => None,
                     }
@@ -307,11 +307,11 @@ impl Run<'_> {
                 Scope::Converges(..) if convergence => {
                     let result =
                         check_invariant(invariant, scenario, &self.cluster.world(&[]), None);
-                    result.err().map(|reason| Failure::of(scenario, invariant.name, reason))
+                    result.err().map(|reason| Violation::because(invariant.name, reason))
                 }
                 _ => None,
             };
-            self.outcome.failure = failure;
+            self.outcome.violation = failure;
         }
     }
 

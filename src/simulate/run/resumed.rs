@@ -121,7 +121,7 @@ impl Resumed<'_> {
         });
         if let Err(panic) = result {
             let failure = run.cluster.panicked(panic, &mut run.output);
-            watched.end = Some(RunEnd::Violated(failure.to_violation()));
+            watched.end = Some(RunEnd::Violated(failure.clone()));
             if has_resumed {
                 run.move_steps_to(&mut watched);
             }
@@ -259,8 +259,8 @@ impl Run<'_> {
         while watched.end.is_none() && watched.steps.len() < count {
             let has_event = !self.has_ended() && self.take_next_event();
             idle_events = if self.move_steps_to(watched) { 0 } else { idle_events + 1 };
-            if let Some(violation) = &self.outcome.failure {
-                watched.end = Some(RunEnd::Violated(violation.to_violation()));
+            if let Some(violation) = &self.outcome.violation {
+                watched.end = Some(RunEnd::Violated(violation.clone()));
             } else if !has_event || idle_events > MAX_IDLE_EVENTS {
                 watched.end = Some(RunEnd::Idle);
             }

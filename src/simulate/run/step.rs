@@ -67,7 +67,7 @@ impl Run<'_> {
         } else {
             self.record_quiescence(self.network.pending_receivers == 0);
             if result == StepResult::Violated {
-                self.outcome.failure = self.cluster.violation();
+                self.outcome.violation = self.cluster.violation();
             }
         }
         if !self.network.to_duplicate.is_empty() {
@@ -180,7 +180,7 @@ impl Run<'_> {
         if self.cluster.check(since, quiescent, convergence_due, &mut self.output)
             == StepResult::Violated
         {
-            self.outcome.failure = self.cluster.violation();
+            self.outcome.violation = self.cluster.violation();
         }
     }
 

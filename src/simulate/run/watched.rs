@@ -36,8 +36,8 @@ impl WatchedRun {
         prepared.max_steps = prepared.max_steps.min(max_steps + 1);
         let (_, journal) = prepared.execute(plan, key, None, RecordLevel::Watched, None);
 
-        let end = match outcome.failure {
-            Some(failure) => RunEnd::Violated(failure.to_violation()),
+        let end = match outcome.violation {
+            Some(failure) => RunEnd::Violated(failure.clone()),
             None if outcome.cut_short || outcome.at_constraint => RunEnd::CutShort,
             None => RunEnd::Finished,
         };

@@ -8,17 +8,12 @@ use std::sync::{Arc, OnceLock};
 
 use crate::protocol::adapters::usage::{SharedUsage, Usage};
 use crate::protocol::node::Knockout;
-use crate::protocol::{
-    Answered, ByzantineNodes, ClientId, Connections, Embeds, Label, Node, NodeId, Occurrence,
-    Outbox, Protocol, RandomInputs, RuntimeHooks, Shared, StateView, Steps, Summary, Terms,
-};
+use crate::protocol::{Answered, ByzantineNodes, ClientId, Connections, Embeds, Label, Node, NodeId, Occurrence, Outbox, Protocol, RandomInputs, RuntimeHooks, Shared, StateView, Steps, Summary, Terms};
 use crate::scenario::audit::KnownViolation;
-use crate::scenario::{Failure, SampledOperation, To};
+use crate::scenario::{Violation, SampledOperation, To};
 use crate::system::untyped::numbered_cluster::ClusterFactory;
 use crate::system::untyped::recipes::Recipes;
-use crate::system::untyped::{
-    AnyNode, AnyOccurrence, AnyOutbox, AnyScenario, AnyState, AnyStep, Codec, Value, typed,
-};
+use crate::system::untyped::{AnyNode, AnyOccurrence, AnyOutbox, AnyScenario, AnyState, AnyStep, Codec, Value, typed};
 
 /// A type-erased protocol. The engines are compiled for this type only.
 #[derive(Clone)]
@@ -35,7 +30,7 @@ struct CheckContext {
 
 /// A run on set links that violates an invariant, and that the scenario's own links do not allow.
 pub(crate) struct DuplicatedRun {
-    pub(crate) violation: Failure,
+    pub(crate) violation: Violation,
     pub(crate) trace: Vec<AnyStep>,
 }
 

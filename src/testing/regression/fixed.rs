@@ -5,7 +5,7 @@ use crate::report::limitations::scenario_notes;
 use crate::report::{ProofAdvice, Recheck};
 use crate::scenario::verdict::Verdict;
 use crate::shrink::FixStatus;
-use crate::system::Replayed;
+use crate::system::Replay;
 use crate::system::untyped::AnyScenario;
 use crate::testing::progress::print_uncaptured;
 use crate::testing::regression::folder::{Objection, SavedFile, TestObservers};
@@ -83,7 +83,7 @@ fn objection(saved: &SavedFile<'_>, kept: &KeptFile, judgement: Judgement) -> Ob
     let (KeptFile { file, restored }, declared) = (kept, saved.declared);
     let Judgement { replay, evidence, mut counterexample, advice, mut notes, .. } = judgement;
     let why = match (replay, evidence.verdict_in(declared)) {
-        (Replayed::Fails { steps, failure }, Verdict::Violated { invariant, reason }) => {
+        (Replay::Breaks { steps, violation: failure }, Verdict::Violated { invariant, reason }) => {
             counterexample = saved.finish(file.ending_at(steps, &failure), restored);
             format!("still violates `{invariant}` after step {}: {reason}", file.step_number(steps))
         }

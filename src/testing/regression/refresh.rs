@@ -5,7 +5,7 @@ use serde_json::Value as Json;
 use crate::check::fix::{Engines, FixRequest, KeptFile};
 use crate::counterexample::{Counterexample, read, write_whole};
 use crate::report::Recheck;
-use crate::system::Replayed;
+use crate::system::Replay;
 use crate::system::untyped::AnyScenario;
 use crate::testing::progress::print_uncaptured;
 use crate::testing::regression::folder::{SavedFile, TestObservers};
@@ -20,12 +20,12 @@ pub(super) fn is_requested() -> bool {
 /// Rewrites a file that reproduces, if its format or its values are now written differently. Its layout alone is
 /// no reason to.
 #[inline]
-pub(super) fn update_values(saved: &SavedFile<'_>, replay: &Replayed) -> Result<(), String> {
+pub(super) fn update_values(saved: &SavedFile<'_>, replay: &Replay) -> Result<(), String> {
     let SavedFile { path, name, file, .. } = saved;
     let old = read(path).map_err(|error| error.to_string())?;
     // A migrated file then needs no allowance for former wordings.
     let new = match replay {
-        Replayed::Fails { failure, .. } if file.has_same_words(failure) => {
+        Replay::Breaks { violation: failure, .. } if file.has_same_words(failure) => {
             file.without_former_wording()
         }
         _ => file.clone(),
@@ -48,19 +48,19 @@ pub(super) fn update_values(saved: &SavedFile<'_>, replay: &Replayed) -> Result<
 pub(super) fn update_failure(
     saved: &SavedFile<'_>,
     scenario: &AnyScenario,
-    replay: &Replayed,
+    replay: &Replay,
     timer_type: &'static str,
 ) -> Result<(), String> {
     let SavedFile { path, name, file, .. } = saved;
     let new = match replay {
-        Replayed::Fails { failure, .. } if is_reworded(file, scenario, replay) => {
+        Replay::Breaks { violation: failure, .. } if is_reworded(file, scenario, replay) => {
             file.reworded(failure)
         }
-        Replayed::Fails { steps, failure } => {
+        Replay::Breaks { steps, violation: failure } => {
             let found = saved.finish(file.ending_at(*steps, failure), scenario);
             of_same_kind(found.ok_or("its new failure is not confirmed")?.file, file, scenario)?
         }
-        Replayed::RanToEnd | Replayed::Diverges(_) => {
+        Replay::RanToEnd | Replay::WentAnotherWay(_) => {
             of_same_kind(find_again(saved, scenario, timer_type)?, file, scenario)?
         }
     };
@@ -68,7 +68,7 @@ pub(super) fn update_failure(
     // The next run of the test must accept it.
     let restored = &new.restore(saved.declared.clone());
     new.validate(restored, name).map_err(|error| error.to_string())?;
-    if !matches!(new.replayed(restored), Replayed::Fails { steps, failure } if new.is_as_recorded(steps, &failure))
+    if !matches!(new.replayed(restored), Replay::Breaks { steps, violation: failure } if new.is_as_recorded(steps, &failure))
     {
         return Err("its new failure does not repeat".to_string());
     }
@@ -89,9 +89,9 @@ pub(super) fn update_failure(
 pub(super) fn is_reworded(
     file: &Counterexample,
     scenario: &AnyScenario,
-    replay: &Replayed,
+    replay: &Replay,
 ) -> bool {
-    let Replayed::Fails { steps, failure } = replay else { return false };
+    let Replay::Breaks { steps, violation: failure } = replay else { return false };
     *steps == file.length()
         && failure.invariant == file.invariant
         && failure.is_panic() == file.failure(scenario).is_panic()

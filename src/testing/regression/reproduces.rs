@@ -1,7 +1,7 @@
 //! Judges whether regression files still fail as recorded.
 
 use crate::explain::label::{describe_refusal, describe_step};
-use crate::system::Replayed;
+use crate::system::Replay;
 use crate::system::untyped::AnyScenario;
 use crate::testing::regression::folder::{Objection, SavedFile};
 use crate::testing::regression::refresh::{self, REFRESH_ENV_VAR, is_reworded};
@@ -23,7 +23,7 @@ fn objection(saved: &SavedFile<'_>, timer_type: &'static str) -> Option<Objectio
 
     let replay = file.replayed(scenario);
     let Some(change) = describe_change(saved, scenario, &replay) else {
-        if matches!(&replay, Replayed::Fails { failure, .. } if failure.is_panic())
+        if matches!(&replay, Replay::Breaks { violation: failure, .. } if failure.is_panic())
             && let Some(site) = file.panic_site(scenario)
         {
             eprintln!("{name}: {site}");
@@ -48,17 +48,17 @@ fn objection(saved: &SavedFile<'_>, timer_type: &'static str) -> Option<Objectio
     };
 
     let mut text = format!("{name}: {change}{advice}");
-    if matches!(replay, Replayed::RanToEnd) {
+    if matches!(replay, Replay::RanToEnd) {
         text.extend(file.former_cause(scenario).map(|cause| format!("\nnote: {cause}")));
     }
     if saved.is_outdated {
         text += "\nnote: the file's configuration is outdated, and the scenario has supplied parts of it";
     }
     let failure = match replay {
-        Replayed::Fails { steps, failure } => {
+        Replay::Breaks { steps, violation: failure } => {
             saved.finish(file.ending_at(steps, &failure), scenario)
         }
-        Replayed::RanToEnd | Replayed::Diverges(_) => None,
+        Replay::RanToEnd | Replay::WentAnotherWay(_) => None,
     };
     Some(Objection { text, failure })
 }
@@ -67,13 +67,13 @@ fn objection(saved: &SavedFile<'_>, timer_type: &'static str) -> Option<Objectio
 fn describe_change(
     SavedFile { file, .. }: &SavedFile<'_>,
     scenario: &AnyScenario,
-    replay: &Replayed,
+    replay: &Replay,
 ) -> Option<String> {
     let if_fixed = "If the bug is fixed, use `assert_fixed`.";
     Some(match replay {
-        Replayed::Fails { steps, failure } if file.is_as_recorded(*steps, failure) => return None,
-        Replayed::RanToEnd if file.breaks_nothing() => return None,
-        Replayed::Fails { steps, failure } => format!(
+        Replay::Breaks { steps, violation: failure } if file.is_as_recorded(*steps, failure) => return None,
+        Replay::RanToEnd if file.breaks_nothing() => return None,
+        Replay::Breaks { steps, violation: failure } => format!(
             "violates `{}` after step {}: {}\nrecorded: after step {}: {}",
             failure.invariant,
             file.step_number(*steps),
@@ -81,15 +81,15 @@ fn describe_change(
             file.steps_taken(),
             file.describe(scenario),
         ),
-        Replayed::RanToEnd if file.run.is_some() => format!(
+        Replay::RanToEnd if file.run.is_some() => format!(
             "the run now reaches `{}`, perhaps because its random choices have changed\n{if_fixed}",
             file.invariant
         ),
-        Replayed::RanToEnd => format!("`{}` is no longer violated\n{if_fixed}", file.invariant),
-        Replayed::Diverges(divergence) if file.run.is_some() => {
+        Replay::RanToEnd => format!("`{}` is no longer violated\n{if_fixed}", file.invariant),
+        Replay::WentAnotherWay(divergence) if file.run.is_some() => {
             format!("the run ends differently: {}", divergence.why)
         }
-        Replayed::Diverges(divergence) => format!(
+        Replay::WentAnotherWay(divergence) => format!(
             "step {} ({}) cannot happen any more: {}\n{if_fixed}",
             file.step_number(divergence.at + 1),
             describe_step(scenario, &divergence.step, false),

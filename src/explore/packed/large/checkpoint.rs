@@ -19,7 +19,7 @@ use crate::explore::threads::Threads;
 use crate::observer::{DiskUse, Observer};
 use crate::protocol::node;
 use crate::scenario::facts::StopReason;
-use crate::scenario::{Bound, Failure};
+use crate::scenario::{Bound, Violation};
 
 /// The bytes of the miss log that a resumed search replays before it first checks its limits.
 const FIRST_LOG_BYTES: usize = 1 << 18;
@@ -51,7 +51,7 @@ pub(super) struct Checkpoint {
     unreduced: Vec<usize>,
     counts: SearchCounts,
     /// Each violation, with its steps.
-    found: Vec<(Failure, Vec<PackedStep>)>,
+    found: Vec<(Violation, Vec<PackedStep>)>,
     /// The digest of the tables.
     answers: u64,
 }

@@ -25,7 +25,7 @@ use crate::explore::packed::values::Values;
 use crate::explore::peers::{Peers, others};
 use crate::explore::{Exploration, Limits};
 use crate::observer::Observer;
-use crate::scenario::Failure;
+use crate::scenario::Violation;
 use crate::scenario::verdict::{Evidence, Omission};
 use crate::system::untyped::AnyScenario;
 
@@ -300,7 +300,7 @@ impl Core<'_> {
     fn catch_up(&mut self, share: &RoundShare) {
         self.depth = share.depth;
         self.add_goals(&share.goals);
-        let violated = |invariant: String| (Failure::stated(&invariant, String::new()), Vec::new());
+        let violated = |invariant: String| (Violation::new(&invariant, String::new()), Vec::new());
         self.findings.found = share.broken.iter().cloned().map(violated).collect();
     }
 

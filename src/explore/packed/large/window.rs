@@ -24,7 +24,7 @@ use crate::explore::packed::values::Values;
 use crate::explore::packed::visited::Visited;
 use crate::explore::threads::Threads;
 use crate::observer::Observer;
-use crate::scenario::Failure;
+use crate::scenario::Violation;
 use crate::scenario::facts::StopReason;
 
 /// The current window. While it is open, the search numbers its states from 0.
@@ -40,7 +40,7 @@ pub(crate) struct OpenWindow {
 /// A violation whose trace is not rebuilt yet, except for its last step.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct UntracedViolation {
-    pub(crate) violation: Failure,
+    pub(crate) violation: Violation,
     /// The number in the archive of the state before that step.
     pub(crate) from: usize,
     pub(crate) step: PackedStep,
@@ -189,7 +189,7 @@ impl Core<'_> {
         for UntracedViolation { violation, from, step } in untraced {
             if self.findings.is_new(&violation) {
                 let (mut trace, renaming) = self.path_on_disk(from).map_err(|error| {
-                    let Failure { invariant, reason, .. } = &violation;
+                    let Violation { invariant, reason, .. } = &violation;
                     io::Error::other(format!("`{invariant}` is violated ({reason}), but {error}"))
                 })?;
                 trace.push(PackedStep { by: renaming, ..step });

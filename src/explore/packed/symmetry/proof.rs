@@ -48,7 +48,7 @@ use crate::explore::packed::trace::{NO_OUTCOME, PackedStep};
 use crate::explore::packed::values::{Cause, HandlerResult, Values};
 use crate::explore::threads::Threads;
 use crate::protocol::{Envelope, InFlightRef, Mailbox, NodeId, Protocol};
-use crate::scenario::Failure;
+use crate::scenario::Violation;
 use crate::system::untyped::{AnyScenario, AnyStep, AnyWorld};
 use crate::system::{LastStep, SearchState};
 use crate::util::lists::{SharedSort, collect_by_insert};
@@ -554,7 +554,7 @@ impl Values<'_> {
         ids: &[u32],
         node: usize,
         goals: &[usize],
-        (violated, reached): &(Vec<Failure>, Vec<usize>),
+        (violated, reached): &(Vec<Violation>, Vec<usize>),
     ) -> Result<(), String> {
         let Some(ValueImages { group, locals, .. }) = &self.images else { return Ok(()) };
         let slots = &ids[..self.nodes.len()];
@@ -578,7 +578,7 @@ impl Values<'_> {
             if violated.is_empty() && others.is_empty() && other_reached == *reached {
                 continue;
             }
-            let names = |found: &[Failure]| {
+            let names = |found: &[Violation]| {
                 collect_by_insert(found.iter().map(|violation| violation.invariant.clone()))
             };
             let (one, other): (BTreeSet<String>, BTreeSet<String>) =

@@ -7,20 +7,14 @@ use crate::invariants::InvariantError;
 use crate::protocol::connections::{Arrival, ConnectionFault, ConnectionWork, PeerStatus, Segment};
 use crate::protocol::node::{catch_panic, in_user_code, scenario_error, try_user_code};
 use crate::protocol::pacing::{Flow, Pacing};
-use crate::protocol::{
-    Act, Chooser, ClientId, Links, Node, NodeId, Occurrence, Outbox, Panic, Protocol, Shared, Span,
-    Step, World,
-};
-use crate::scenario::Failure;
+use crate::protocol::{Act, Chooser, ClientId, Links, Node, NodeId, Occurrence, Outbox, Panic, Protocol, Shared, Span, Step, World};
+use crate::scenario::Violation;
 use crate::scenario::audit::{AuditedStep, RunStatus};
 use crate::scenario::invariant::GoalCondition;
 use crate::scenario::rules::To;
 use crate::system::checks::violated_before_panic;
 use crate::system::search_state::violations_of;
-use crate::system::untyped::numbered_cluster::{
-    AnyRequest, Cluster, ClusterEvent, DynHash, HandlerOutput, Journal, LastChange, RecordLevel,
-    StepOutput, StepResult,
-};
+use crate::system::untyped::numbered_cluster::{AnyRequest, Cluster, ClusterEvent, DynHash, HandlerOutput, Journal, LastChange, RecordLevel, StepOutput, StepResult};
 use crate::system::untyped::scenario::{untyped_steps, untyped_world};
 use crate::system::untyped::{AnyWatch, AnyWorld, Value};
 use crate::system::{CheckScope, Dispatcher};
@@ -177,16 +171,16 @@ impl<P: Protocol> Cluster for TypedCluster<'_, P> {
         self.monitors[index].lifted()
     }
 
-    fn violation(&mut self) -> Option<Failure> {
+    fn violation(&mut self) -> Option<Violation> {
         if let Some(panic) = &self.observations.panicked {
-            return Some(Failure::of_goal_panic(panic.clone()));
+            return Some(Violation::of_goal_panic(panic.clone()));
         }
         let found = violations_of(self.scenario, &self.world, &self.monitors, self.scope);
-        let is_selected = |found: &Failure| self.only.is_none_or(|only| only == found.invariant);
+        let is_selected = |found: &Violation| self.only.is_none_or(|only| only == found.invariant);
         found.into_iter().find(is_selected)
     }
 
-    fn panicked(&mut self, panic: Panic, output: &mut StepOutput) -> Failure {
+    fn panicked(&mut self, panic: Panic, output: &mut StepOutput) -> Violation {
         output.lost = self.out.lost;
         let Some((node, _)) = self.current else {
             // If the full check passes, the panic came from an incremental check.
@@ -198,9 +192,9 @@ impl<P: Protocol> Cluster for TypedCluster<'_, P> {
         } else {
             self.record_start(node);
         }
-        let is_selected = |found: &Failure| self.only.is_none_or(|only| only == found.invariant);
+        let is_selected = |found: &Violation| self.only.is_none_or(|only| only == found.invariant);
         let cause = violated_before_panic(self.scenario, &self.world).into_iter().find(is_selected);
-        cause.unwrap_or(Failure::of_panic(&self.scenario.protocol, node, panic))
+        cause.unwrap_or(Violation::of_panic(&self.scenario.protocol, node, panic))
     }
 
     fn clock(&self, me: NodeId) -> Option<u64> {

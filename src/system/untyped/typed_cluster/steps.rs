@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use crate::protocol::node::{in_user_code, try_user_code};
 use crate::protocol::{Act, NodeId, Occurrence, Outbox, Panic, Protocol, Span, Step};
-use crate::scenario::Failure;
+use crate::scenario::Violation;
 use crate::scenario::invariant::GoalCondition;
 use crate::scenario::rules::To;
 use crate::system::refinement::simulation::{RunParts, RunRefinement};
@@ -220,7 +220,7 @@ impl<'a, P: Protocol> TypedCluster<'a, P> {
     }
 
     /// Returns the violation for a panic in an invariant or a goal, rather than in a handler.
-    pub(super) fn panic_violation(&mut self, panicked: &Panic) -> Option<Failure> {
+    pub(super) fn panic_violation(&mut self, panicked: &Panic) -> Option<Violation> {
         if self.observations.running.is_some() {
             let goals = &self.goals;
             let monitors = &mut self.monitors;
@@ -232,11 +232,11 @@ impl<'a, P: Protocol> TypedCluster<'a, P> {
             let named = self.scenario.history_names().zip(violation);
             if let Some((name, Some(violation))) = named.into_iter().find(|(_, one)| one.is_some())
             {
-                return Some(Failure::of(self.scenario, name, violation.clone()));
+                return Some(Violation::because(name, violation.clone()));
             }
         }
         if let Some(panic) = &self.observations.panicked {
-            return Some(Failure::of_goal_panic(panic.clone()));
+            return Some(Violation::of_goal_panic(panic.clone()));
         }
         let found = violations_of(self.scenario, &self.world, &self.monitors, self.scope);
         found.into_iter().next().or_else(|| {
@@ -245,7 +245,7 @@ impl<'a, P: Protocol> TypedCluster<'a, P> {
                 let panicked =
                     try_user_code(|| predicate(&self.scenario.protocol, &self.world.nodes))
                         .err()?;
-                Some(Failure::of_goal_panic(panicked.in_goal(goal.name)))
+                Some(Violation::of_goal_panic(panicked.in_goal(goal.name)))
             })
         })
     }

@@ -167,10 +167,10 @@ fn impossible_checkpoints_are_refused() {
         ("/counts/counted/cut/3", json!(1)),
         ("/counts/cut", json!([100])),
         ("/counts/goals", json!([1])),
-        ("/found/0/2/0/node", json!(1)),
-        ("/found/0/2/1/node", json!(2)),
-        ("/found/0/2/1/slot", json!(1_000)),
-        ("/found/0/2/1/action", json!(1_000)),
+        ("/found/0/1/0/node", json!(1)),
+        ("/found/0/1/1/node", json!(2)),
+        ("/found/0/1/1/slot", json!(1_000)),
+        ("/found/0/1/1/action", json!(1_000)),
     ] {
         let case = format!("{pointer} = {value}");
         search.assert_damaged(&changed(pointer, value), &case);

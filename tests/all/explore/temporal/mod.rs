@@ -69,7 +69,7 @@ fn a_saved_lasso_reproduces_until_it_is_fixed() {
     let buggy = [looping(Fair::weak(1))];
     let path = folder.path().join("lasso.json");
     buggy[0].explore().assert_violates("p").save(&path).expect("it is saved");
-    assert_eq!(Counterexample::<Graph>::load(&path).expect("it loads").version, 1);
+    assert_eq!(Counterexample::<Graph>::load(&path).expect("it loads").version, 2);
     assert_reproduces(folder.path(), &buggy);
     assert_fixed(folder.path(), &[looping(Fair::strong(1))]);
     // The saved loop is unfair here, but the behaviour can stutter in a new dead end.

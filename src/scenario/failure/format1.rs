@@ -82,18 +82,18 @@ const LEGACY_DUMPS: [&str; 10] = [
 ];
 
 /// What a file of format 1 says about its violation.
-pub(super) struct Read {
+pub(crate) struct Read {
     /// The reason without its markers.
-    pub(super) reason: String,
-    pub(super) details: Details,
-    pub(super) check: FindingCheck,
+    pub(crate) reason: String,
+    pub(crate) details: Details,
+    pub(crate) check: FindingCheck,
     /// Whether 0.1.4 has quoted the text, which therefore has no former wording.
-    pub(super) is_quoted: bool,
+    pub(crate) is_quoted: bool,
 }
 
 /// Reads a reason. `kind` is the file's field `violation`, which overrides the reason's.
 #[inline]
-pub(super) fn read(invariant: &str, mut rest: &str, kind: Option<ViolationKind>) -> Read {
+pub(crate) fn read(invariant: &str, mut rest: &str, kind: Option<ViolationKind>) -> Read {
     let (needs, check) = take_markers(&mut rest);
     let signature = take_hash(&mut rest, SIGNATURE);
     let whole = rest;
@@ -269,13 +269,13 @@ fn between<'a>(text: &'a str, (open, close): (&str, &str)) -> Option<(&'a str, &
 
 /// The mark of a file from format 1, whose reason an earlier release may have worded.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) struct FormerWording;
+pub(crate) struct FormerWording;
 
 impl FormerWording {
     /// Returns whether an earlier release may have recorded `found` as `recorded`. The reasons of
     /// bundled models have changed more, and `abbreviate` is the notation of diagrams.
     #[inline]
-    pub(super) fn may_become(
+    pub(crate) fn may_become(
         self,
         (recorded, found): (&Violation, &Violation),
         is_bundled: bool,
