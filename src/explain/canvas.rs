@@ -99,7 +99,7 @@ impl Canvas {
     pub(super) fn text(&mut self, at: Point, anchor: Anchor, class: &str, text: &str) {
         let Point { x, y } = at;
         let anchor = anchor.name();
-        let (spaces, text) = (spaces(&[text]), escaped(text));
+        let (spaces, text) = (spaces(text), escaped(text));
         self.element(format_args!(
             "<text x=\"{x:.1}\" y=\"{y:.1}\" text-anchor=\"{anchor}\" class=\"{class}\"{spaces}>\
              {text}</text>"
@@ -111,7 +111,7 @@ impl Canvas {
         let Point { x, y } = at;
         let anchor = anchor.name();
         let gap = if action.is_empty() || effect.is_empty() { "" } else { " " };
-        let spaces = spaces(&[action, effect]);
+        let spaces = spaces(&format!("{action}{effect}"));
         let action = escaped(action);
         let effect = escaped(effect);
         self.element(format_args!(
@@ -220,9 +220,9 @@ impl Canvas {
     }
 }
 
-/// Returns the attribute that keeps a run of spaces from being collapsed, if `texts` have one.
-fn spaces(texts: &[&str]) -> &'static str {
-    if texts.iter().any(|text| text.contains("  ")) { " xml:space=\"preserve\"" } else { "" }
+/// Returns the attribute that keeps a run of spaces from being collapsed, if `text` has one.
+fn spaces(text: &str) -> &'static str {
+    if text.contains("  ") { " xml:space=\"preserve\"" } else { "" }
 }
 
 /// Estimates the width of `text` in the widest of the common fonts.

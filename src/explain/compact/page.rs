@@ -521,14 +521,14 @@ fn flow(phrases: &[Phrase], width: usize) -> Vec<Vec<(usize, Phrase)>> {
     lines
 }
 
-/// Splits `text` into pieces of at most `width` columns, at the first of `separators` that suffices.
+/// Splits `phrase` into pieces of at most `width` columns, at the first of `separators` that suffices.
 #[inline]
-fn fitting_pieces<'t>(text: &'t str, separators: &[&str], width: usize) -> Vec<&'t str> {
+fn fitting_pieces<'t>(phrase: &'t str, separators: &[&str], width: usize) -> Vec<&'t str> {
     match separators {
-        _ if columns::width(text.trim_end()) <= width => vec![text],
-        [] => columns::pieces(text, width),
+        _ if columns::width(phrase.trim_end()) <= width => vec![phrase],
+        [] => columns::pieces(phrase, width),
         [first, rest @ ..] => {
-            let parts = split_after(text, first).into_iter();
+            let parts = split_after(phrase, first).into_iter();
             parts.flat_map(|part| fitting_pieces(part, rest, width)).collect()
         }
     }

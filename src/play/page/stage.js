@@ -2,7 +2,7 @@
 // The stage: a view of the current step that can be read from the back of a lecture hall.
 
 /* global $, esc, patch, view, live, at, run, now, frames, recording, isRunning, isWaiting, command, paint, seek, goLive, toggleRunning, plain, named,
-   parse, brief, latest, withoutTypes, icon, described, fieldChanges, isIdle, isCopy, isTransitionSystem, bandsAfter, endBands, assumptionBands, conditionNotes, lastChange, actionButtons,
+   parse, brief, latest, withoutTypes, splitOutside, versions, icon, described, fieldChanges, isIdle, isCopy, isTransitionSystem, bandsAfter, endBands, assumptionBands, conditionNotes, lastChange, actionButtons,
    invariants, goals, paintArena, paintBoard, messageName, go, paintPlayer, routineRow */
 /* exported isStage, toggleStage, paintStage, offer, dismiss, remembered, runOrPlay */
 

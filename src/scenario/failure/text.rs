@@ -22,7 +22,7 @@ use crate::scenario::failure::needs::{
 use crate::scenario::failure::{
     Cause, Context, Failure, Loss, PanicSource, Reason, Unrecovering, ViolationKind,
 };
-use crate::scenario::{DETERMINISTIC, InvariantKind, NO_PANIC, Scenario, Violation};
+use crate::scenario::{DETERMINISTIC, InvariantKind, Scenario, Violation};
 use crate::util::words::{escape_controls, pluralize, stable_hash};
 
 // Contexts.

@@ -5,11 +5,9 @@ use proptest::prelude::*;
 use proptest::sample::select;
 use splitbrain::explain::to_itf;
 use splitbrain::internal::columns::width;
-use splitbrain::play::Play;
+use splitbrain::play::{Play, StateView};
 use splitbrain::testing::Checked;
-use splitbrain::{
-    Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, StateView, data, violated,
-};
+use splitbrain::{Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, data, violated};
 use test_support::golden::panic_message;
 
 /// The first node sends one value to the second, which must not store it.
