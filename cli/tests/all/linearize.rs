@@ -540,7 +540,7 @@ fn a_million_operations_take_seconds() {
 
 #[test]
 fn operations_with_wide_values_are_drawn_in_their_order() {
-    let (code, out, _) = run(histories(), "linearize wide-values.jsonl");
+    let (code, out, _) = run(histories(), "linearize DIR/wide-values.jsonl");
     let column = |process: &str, mark: char| {
         let row = out.lines().find(|line| line.contains(process) && line.contains('├')).unwrap();
         splitbrain::internal::columns::width(&row[..row.rfind(mark).unwrap()])

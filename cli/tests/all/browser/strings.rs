@@ -45,6 +45,7 @@ fn strings_are_shown_unchanged() {
         let path = browser.dir.path().join(format!("{number}.html"));
         std::fs::write(&path, play.page(&play.look("").recorded.join("."))).expect("a file");
         browser.open(&format!("file://{}", path.display()));
+        browser.press_to_step("End", 1);
 
         // The diagram, and the sentence of the stage. No-break spaces keep a run of spaces.
         let literal = json!(format!("{text:?}"));
