@@ -122,7 +122,7 @@ fn a_checkpoint_does_not_vouch_for_another_predicate() {
         (
             constraint(|_, global| global.nodes[1].state < 1),
             constraint(|_, _| true),
-            "the constraint",
+            "bounded",
         ),
     ];
     for (passes, fails, name) in cases {

@@ -8,6 +8,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use splitbrain::explore::Limits;
 use splitbrain::testing::assert_reproduces;
 use splitbrain::{Enabled, Mapping, Protocol, Scenario, Transitions, Verdict, data};
+use test_support::save_in_format_1;
 use test_support::engine::run_search;
 use test_support::golden::{pin, pin_lines};
 
@@ -83,9 +84,8 @@ fn a_deadlock_or_a_panic_within_the_constraint_is_reported() {
 #[test]
 fn a_deadlock_that_was_saved_in_the_old_wording_reproduces() {
     let folder = tempfile::tempdir().expect("a folder");
-    let mut file = cells(true).explore().assert_violates("no-deadlock").clone();
-    file.reason = "it is not so in 3".to_string();
-    file.save(&folder.path().join("old.json")).expect("it is saved");
+    let file = cells(true).explore().assert_violates("no-deadlock").clone();
+    save_in_format_1(&file.to_json(), "it is not so in 3", &folder.path().join("old.json"));
     assert_reproduces(folder, &[cells(true)]);
 }
 

@@ -5,6 +5,7 @@ use splitbrain::explore::{ExploreOptions, Limits, explore};
 use splitbrain::report::Note;
 use splitbrain::testing::{CheckOptions, assert_reproduces};
 use splitbrain::{Enabled, Scenario, Transitions, data};
+use test_support::save_in_format_1;
 use test_support::engine::{run_search, violations};
 use test_support::golden::{panic_message, pin};
 
@@ -87,12 +88,11 @@ fn a_panic_in_a_guard_does_not_hide_the_invariant_that_it_relies_on() {
 #[test]
 fn a_panic_names_no_node_and_its_former_wording_reproduces() {
     let scenario = overrun(&[0], |_, _| true);
-    let mut file = scenario.simulate(1, 1).assert_violates("no-panic").clone();
+    let file = scenario.simulate(1, 1).assert_violates("no-panic").clone();
     pin(&file.reason);
 
     let folder = tempfile::tempdir().expect("a folder");
-    file.reason = "n0's handler panicked: no such cell".to_string();
-    file.save(&folder.path().join("old.json")).expect("it is saved");
+    save_in_format_1(&file.to_json(), "n0's handler panicked: no such cell", &folder.path().join("old.json"));
     assert_reproduces(folder, &[scenario]);
 }
 
