@@ -7,7 +7,10 @@ use std::collections::BTreeMap;
 
 use crate::catalog::any::{AnyModel, Error, Request};
 use crate::catalog::{Engine, RequestError, Tables, build_with, resolve};
-use crate::conformance::{GeneratedTests, Log, LogReport, ProgressCallback, check_untyped, generate_untyped, untyped_log_of};
+use crate::conformance::{
+    GeneratedTests, Log, LogReport, ProgressCallback, check_untyped, generate_untyped,
+    untyped_log_of,
+};
 use crate::counterexample::findings::{finish_file, finish_run};
 use crate::counterexample::finish::{Finished, Given, Shrinking};
 use crate::counterexample::{Counterexample, FileError, FoundBy, parse};
@@ -17,7 +20,9 @@ use crate::explore::{ExploreOptions, Limits};
 use crate::observer::{NoObserver, Observer};
 use crate::play::Play;
 use crate::report::limitations::simulated_facts;
-use crate::report::{CounterexampleReport, ExploreReport, FailureReport, ShrinkReport, SimulateReport};
+use crate::report::{
+    CounterexampleReport, ExploreReport, FailureReport, ShrinkReport, SimulateReport,
+};
 use crate::scenario::Violation;
 use crate::scenario::facts::{Facts, Note};
 use crate::shrink::{Effort, Minimality};

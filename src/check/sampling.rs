@@ -17,7 +17,7 @@ use crate::report::limitations::simulated_pass_notes;
 use crate::scenario::facts::{Note, UndecidedRun};
 use crate::scenario::simulation::{DEFAULT_PHASE, DEFAULT_STEPS};
 use crate::scenario::verdict::Omission;
-use crate::scenario::{Violation, InvariantKind};
+use crate::scenario::{InvariantKind, Violation};
 use crate::simulate::campaign::open::{OpenCampaign, ROUNDS_PER_SEED, RoundSource};
 use crate::simulate::campaign::{Extras, left_to_search, sampled_properties, simulate};
 use crate::simulate::plan::injectable::not_injected;

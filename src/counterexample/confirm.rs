@@ -6,7 +6,7 @@ use crate::protocol::cuts::Cuts;
 use crate::scenario::audit::KnownViolation;
 use crate::scenario::failure::needs::LaterFaults;
 use crate::scenario::rebuilding::rebuilding;
-use crate::scenario::{DETERMINISTIC, Violation, Invariant, InvariantKind, NO_PANIC};
+use crate::scenario::{DETERMINISTIC, Invariant, InvariantKind, NO_PANIC, Violation};
 use crate::simulate::plan::permanent_cuts;
 use crate::simulate::{Rerun, RunId};
 use crate::system::Replay;

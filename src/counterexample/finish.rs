@@ -7,11 +7,15 @@ use crate::counterexample::{Counterexample, FoundBy};
 use crate::observer::{GRACE, Observer};
 use crate::protocol::{Act, NodeId};
 use crate::scenario::audit::KnownViolation;
-use crate::scenario::failure::needs::{CheckBudget, FindingCheck, Needs, NodeBits, SimulationSetting};
-use crate::scenario::{Violation, Invariant};
+use crate::scenario::failure::needs::{
+    CheckBudget, FindingCheck, Needs, NodeBits, SimulationSetting,
+};
+use crate::scenario::{Invariant, Violation};
 use crate::shrink::costly::later_within_budget;
 use crate::shrink::faults::ExtraFaults;
-use crate::shrink::{Effort, Minimality, Origin, Shrunk, ShrunkRun, Source, Stage, run, shrink_trace};
+use crate::shrink::{
+    Effort, Minimality, Origin, Shrunk, ShrunkRun, Source, Stage, run, shrink_trace,
+};
 use crate::simulate::{Rerun, StallKind};
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::recipes::Recipe;

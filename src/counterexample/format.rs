@@ -7,7 +7,6 @@ use serde_json::Value as Json;
 use serde_json::value::RawValue;
 
 use crate::counterexample::error::other_version;
-use crate::scenario::failure::format1::{self, FormerWording};
 use crate::counterexample::{
     Counterexample, FORMAT, FileError, FoundBy, Recorded, VERSION, ViolationKind, what_has_changed,
     what_is_wrong,
@@ -15,6 +14,7 @@ use crate::counterexample::{
 use crate::protocol::{Links, Protocol, Saved, Step};
 use crate::scenario::connections::advice_on_other_links;
 use crate::scenario::failure::Details;
+use crate::scenario::failure::format1::{self, FormerWording};
 use crate::scenario::failure::needs::FindingCheck;
 use crate::scenario::failure::saved::{SavedFailure, SavedNeeds};
 use crate::shrink::Minimality;

@@ -2,9 +2,9 @@
 
 use serde::{Serialize, Serializer};
 
-use crate::scenario::failure::format1::FormerWording;
 use crate::scenario::Violation;
 use crate::scenario::failure::Details;
+use crate::scenario::failure::format1::FormerWording;
 use crate::scenario::failure::needs::FindingCheck;
 use crate::scenario::failure::saved::{SavedFailure, SavedNeeds};
 use crate::system::untyped::recipes::Recipe;

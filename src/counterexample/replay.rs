@@ -5,13 +5,16 @@ use std::borrow::Cow;
 
 use super::{Counterexample, Recorded};
 use crate::explain::liveness::Unrecovered;
-use crate::explain::{CompactDiagram, Highlights, RenderedTrace, Timeline, abbreviate, render, render_run, run_to_itf, run_to_svg, to_itf, trace_to_svg, unrecovered_to_itf};
+use crate::explain::{
+    CompactDiagram, Highlights, RenderedTrace, Timeline, abbreviate, render, render_run,
+    run_to_itf, run_to_svg, to_itf, trace_to_svg, unrecovered_to_itf,
+};
 use crate::protocol::{Act, Links, NodeId, Protocol, Step};
-use crate::scenario::{DETERMINISTIC, Violation, Invariant, InvariantKind, Scenario};
+use crate::scenario::{DETERMINISTIC, Invariant, InvariantKind, Scenario, Violation};
 use crate::simulate::Rerun;
+use crate::system::Replay;
 use crate::system::replay::{ReplayDivergence, replay_all, replayed};
 use crate::system::untyped::{AnyProtocol, AnyScenario, untyped_steps};
-use crate::system::{Replay};
 
 impl<P: Protocol> Counterexample<P> {
     /// Returns `scenario` with the file's configuration, cluster size and links.

@@ -5,7 +5,10 @@ use std::sync::Arc;
 use crate::explain::change::{NodeChange, printout, state_changes, timer_changes, timers};
 use crate::explain::connections::{lost_connection, subject_on_connection};
 use crate::explain::described::{StepValues, Wording};
-use crate::explain::label::{Choices, START, StepLabel, describe_refusal, describe_step, described_choices, displayed_act, subject};
+use crate::explain::label::{
+    Choices, START, StepLabel, describe_refusal, describe_step, described_choices, displayed_act,
+    subject,
+};
 use crate::explain::liveness::Unrecovered;
 use crate::explain::rendered::{Ending, RenderedStep, RenderedTrace, Sent, StepKind};
 use crate::protocol::asides;

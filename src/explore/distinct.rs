@@ -9,7 +9,7 @@ use crate::explore::{Exploration, Found, Limits};
 use crate::observer::Observer;
 use crate::protocol::Protocol;
 use crate::scenario::failure::identity::Identity;
-use crate::scenario::{DETERMINISTIC, Violation, InvariantKind};
+use crate::scenario::{DETERMINISTIC, InvariantKind, Violation};
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
 use crate::system::{LastStep, LivenessViolation, ReachedBy, SearchTree, Start, replay};
 use crate::util::lists::collect_by_insert;
@@ -88,8 +88,7 @@ pub(super) fn distinct_counterexamples(
     if let Some(found) = known {
         // Only a replay has the site of a panic.
         let failure = replay::replayed(scenario, &found.trace, Some(invariant)).violation();
-        let failure =
-            failure.unwrap_or_else(|| found.violation());
+        let failure = failure.unwrap_or_else(|| found.violation());
         distinct.record(&failure, found.trace);
     }
     let mut visited = SearchTree::default();

@@ -17,10 +17,12 @@ use crate::recovery::interned::InternedParts;
 use crate::recovery::{OriginVisitor, Recovery};
 use crate::scenario::facts::{Facts, Note, StopReason};
 use crate::scenario::verdict::{Evidence, Omission};
-use crate::scenario::{Bound, DETERMINISTIC, Violation, Scope};
+use crate::scenario::{Bound, DETERMINISTIC, Scope, Violation};
 use crate::system::convergence::convergence_marks;
 use crate::system::starts::{check_start_count, initial_step_count};
-use crate::system::untested::{caveats, key_caveats, missed_by_livelock, qualify, returns_to_quiescence, untested};
+use crate::system::untested::{
+    caveats, key_caveats, missed_by_livelock, qualify, returns_to_quiescence, untested,
+};
 use crate::system::untyped::{AnyInvariant, AnyScenario, AnyStep};
 use crate::system::{CheckedBy, Observations, SearchState, Unaccepted, replay};
 use crate::util::words::{pluralize, to_strings};

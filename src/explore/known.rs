@@ -4,7 +4,7 @@ use std::sync::OnceLock;
 
 use crate::explore::Limits;
 use crate::scenario::audit::KnownViolation;
-use crate::scenario::{Violation, NO_PANIC};
+use crate::scenario::{NO_PANIC, Violation};
 use crate::system::untyped::AnyScenario;
 
 /// The known violations of one search.

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::protocol::{NodeId, Protocol, step};
-use crate::scenario::{Violation, MonitorState, NO_PANIC};
+use crate::scenario::{MonitorState, NO_PANIC, Violation};
 use crate::system::replay::{replayed, step_in_place};
 use crate::system::untyped::{AnyProtocol, AnyScenario, AnyStep};
 use crate::system::{LastStep, Replay, SearchState};
@@ -58,7 +58,9 @@ pub(crate) fn minimize_switches(
     }
     let trace = [prefix, &steps].concat();
     match replayed(scenario, &trace, Some(&original.invariant)) {
-        Replay::Breaks { steps, violation: failure } if steps == trace.len() => Some((trace, failure)),
+        Replay::Breaks { steps, violation: failure } if steps == trace.len() => {
+            Some((trace, failure))
+        }
         _ => None,
     }
 }

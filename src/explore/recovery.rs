@@ -16,7 +16,7 @@ use crate::recovery::{Batching, Origin, OriginVisitor, Recovery, RecoveryResult,
 use crate::scenario::audit::KnownViolation;
 use crate::scenario::facts::{RecoveryBound, StopReason, UndecidedRun};
 use crate::scenario::verdict::Omission;
-use crate::scenario::{Violation, Scope};
+use crate::scenario::{Scope, Violation};
 use crate::system::search_state::initial_monitors;
 use crate::system::untyped::{AnyInvariant, AnyScenario, AnyStep};
 use crate::system::{SearchState, Start};

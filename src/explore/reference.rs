@@ -8,14 +8,18 @@ use std::collections::BTreeSet;
 use indexmap::IndexSet;
 use rustc_hash::FxBuildHasher;
 
-use crate::explore::findings::{self, Findings, Parent, Search, SearchEnd, Weights, explore_via_waypoints};
+use crate::explore::findings::{
+    self, Findings, Parent, Search, SearchEnd, Weights, explore_via_waypoints,
+};
 use crate::explore::{Exploration, Limits, SearchStats};
 use crate::observer::Observer;
 use crate::protocol::{Chooser, Protocol, Step};
 use crate::recovery::{Origin, OriginVisitor};
-use crate::scenario::{Bound, DETERMINISTIC, Violation, Scenario};
+use crate::scenario::{Bound, DETERMINISTIC, Scenario, Violation};
 use crate::system::untyped::{AnyNode, AnyOutbox, AnyProtocol, AnyScenario, AnyStep, typed_steps};
-use crate::system::{Answer, LastStep, Observations, SearchState, Start, Unaccepted, UnchangedMonitors};
+use crate::system::{
+    Answer, LastStep, Observations, SearchState, Start, Unaccepted, UnchangedMonitors,
+};
 
 /// Each transition copies a global state, which outweighs all else.
 pub(super) const WEIGHTS: Weights = Weights { transition: 20, state: 0 };
@@ -229,7 +233,9 @@ impl ReferenceSearch<'_> {
                 {
                     let mut trace = self.trace_to(index);
                     trace.push(act.clone());
-                    self.findings.found.push((Violation::of_nondeterminism(&act, &mismatch), trace));
+                    self.findings
+                        .found
+                        .push((Violation::of_nondeterminism(&act, &mismatch), trace));
                 }
                 self.check_and_store(parent, depth + 1, &step, next, &observations);
                 parent.successor += 1;

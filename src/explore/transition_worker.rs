@@ -4,7 +4,7 @@ use crate::explore::mapped_steps::MappedSteps;
 use crate::protocol::node::try_user_code;
 use crate::protocol::watchdog::{Call, Cause};
 use crate::protocol::{NodeId, Protocol, StateExpander, StateList, StoredStates};
-use crate::scenario::{Violation, Scope};
+use crate::scenario::{Scope, Violation};
 use crate::system::SearchState;
 use crate::system::untyped::{AnyInvariant, AnyScenario};
 

@@ -9,7 +9,7 @@ use super::{Detail, LONG_RUN, Menu, Play, PlayPosition, Recording, page::PAGE};
 use crate::counterexample::{Counterexample, FoundBy};
 use crate::explain::Timeline;
 use crate::protocol::{Act, Links};
-use crate::scenario::{Violation, InvariantKind};
+use crate::scenario::{InvariantKind, Violation};
 use crate::shrink::Minimality;
 use crate::system::untyped::{AnyInvariant, AnyStep};
 use crate::system::{LastStep, LivenessViolation, SearchState};

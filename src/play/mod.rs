@@ -41,7 +41,7 @@ use crate::explore::{Limits, explore, reach};
 use crate::observer::Observer;
 use crate::protocol::asides::Aside;
 use crate::protocol::{Protocol, Step};
-use crate::scenario::{Scenario};
+use crate::scenario::Scenario;
 use crate::system::causality::{CausalStep, causes, conflicting_steps};
 use crate::system::replay::without_monitors;
 use crate::system::starts::initial_step_count;
@@ -51,7 +51,9 @@ use crate::util::lists::distinct;
 
 pub use self::live::save_simulation;
 pub(crate) use self::long_run::RunWindow;
-pub use self::view::{BlockedMessage, BuggyStep, Card, Effect, FoundPath, Menu, PossibleStep, Recording, View};
+pub use self::view::{
+    BlockedMessage, BuggyStep, Card, Effect, FoundPath, Menu, PossibleStep, Recording, View,
+};
 pub use crate::explain::Highlights;
 pub use crate::protocol::asides::{remark, show_lost};
 pub use crate::protocol::label::Label;

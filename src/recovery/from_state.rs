@@ -3,7 +3,9 @@
 use crate::protocol::cuts::Cuts;
 use crate::recovery::interned::InFlightFate;
 use crate::recovery::sampling::Sample;
-use crate::recovery::{FEW_STATES, FIRST_ANALYSIS, FailingRun, Origin, OriginResult, Recovery, SHORTENING_STATES};
+use crate::recovery::{
+    FEW_STATES, FIRST_ANALYSIS, FailingRun, Origin, OriginResult, Recovery, SHORTENING_STATES,
+};
 use crate::scenario::Violation;
 use crate::system::SearchState;
 use crate::system::untyped::{AnyInvariant, AnyScenario};

@@ -12,7 +12,7 @@ use crate::recovery::loops::{LoopSummary, Recoverability, components_within};
 use crate::recovery::terms::PartId;
 use crate::recovery::timing::TimerModel;
 use crate::scenario::failure::{Loss, Unrecovering};
-use crate::scenario::{Violation, Reason};
+use crate::scenario::{Reason, Violation};
 use crate::system::untyped::{AnyScenario, AnyStep, AnyWorld};
 use crate::util::graph::shortest_path;
 use crate::util::lists::collect_by_insert;

@@ -9,7 +9,9 @@ mod recheck;
 pub(crate) mod replayed_file;
 
 pub use crate::scenario::bounds::Assumption;
-pub use crate::scenario::facts::{Facts, InFlightLoss, Note, PropertyStatus, RecoveryBound, Reduction, StopReason, UndecidedRun};
+pub use crate::scenario::facts::{
+    Facts, InFlightLoss, Note, PropertyStatus, RecoveryBound, Reduction, StopReason, UndecidedRun,
+};
 pub use crate::scenario::unreplayable::UnreplayableRun;
 pub use recheck::Recheck;
 pub(crate) use replayed_file::{ProofAdvice, ReplayDetails};
@@ -31,7 +33,9 @@ use crate::protocol::{Protocol, Saved};
 use crate::scenario::verdict::{Evidence, Verdict};
 use crate::scenario::{Invariant, Scenario};
 use crate::shrink::{EarlyStop, Effort, Minimality, Stage};
-use crate::simulate::{Campaign, DistinctFailure, Failure, Measured, Plan, Simulation, StallKind, Tally};
+use crate::simulate::{
+    Campaign, DistinctFailure, Failure, Measured, Plan, Simulation, StallKind, Tally,
+};
 use crate::system::CheckedBy;
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyScenario, untyped_steps};

@@ -7,7 +7,7 @@ use crate::protocol::runtime::RuntimeFault;
 use crate::protocol::{Node, NodeId, Nodes, Protocol, Span};
 use crate::scenario::text::intern;
 use crate::scenario::verdict::Omission;
-use crate::scenario::{Violation, Goal, NO_PANIC, Scenario};
+use crate::scenario::{Goal, NO_PANIC, Scenario, Violation};
 use crate::util::words::pluralize;
 
 /// Observes one simulated run, and decides its progress goal and its [audited](Goal::audited) goals.

@@ -74,10 +74,12 @@ mod closures;
 pub(crate) use crate::util::function_id::FunctionId;
 pub(crate) use budget::{Bound, BudgetUsage, Faults, TimerBound};
 pub(crate) use clients::EventUse;
-pub(crate) use failure::{CheckResult, Violation, Reason};
+pub(crate) use failure::{CheckResult, Reason, Violation};
 pub(crate) use guards::InputGuard;
 pub(crate) use incremental::CheckFactory;
-pub(crate) use invariant::{DETERMINISTIC, Invariant, InvariantKind, MonitorState, NO_PANIC, NodesFn, Scope};
+pub(crate) use invariant::{
+    DETERMINISTIC, Invariant, InvariantKind, MonitorState, NO_PANIC, NodesFn, Scope,
+};
 pub(crate) use recovery::RecoveryRules;
 pub(crate) use refinement::{AbstractState, RefinementKind};
 pub(crate) use simulation::{FaultKinds, Operations, SampledOperation, SimulationConfig};

@@ -4,7 +4,7 @@
 use std::fmt;
 
 use crate::protocol::{Protocol, Step};
-use crate::scenario::{Violation, Scenario};
+use crate::scenario::{Scenario, Violation};
 use crate::util::columns::folded;
 
 const REMEDY: &str = "take random numbers and time from the outbox, and replace hash maps \

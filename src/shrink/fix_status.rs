@@ -6,10 +6,12 @@ use serde::Serialize;
 
 use crate::protocol::{Chooser, Node, Protocol};
 use crate::recovery::Undecided;
-use crate::scenario::{BudgetUsage, Violation, Faults, InvariantKind};
+use crate::scenario::{BudgetUsage, Faults, InvariantKind, Violation};
 use crate::shrink::lenient::{DebugCache, Replayer, RewriteStrategy, adapt_step};
 use crate::shrink::search::within_budget_of;
-use crate::system::replay::{ReplayDivergence, replay_with, sample_step, step_in_place, without_monitors};
+use crate::system::replay::{
+    ReplayDivergence, replay_with, sample_step, step_in_place, without_monitors,
+};
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
 use crate::system::{LastStep, SearchState, Start};

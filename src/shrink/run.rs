@@ -11,7 +11,7 @@ use proptest::strategy::ValueTree;
 use crate::observer::{GRACE, Observer};
 use crate::protocol::{Protocol, Span};
 use crate::scenario::audit::KnownViolation;
-use crate::scenario::{Violation, Scenario};
+use crate::scenario::{Scenario, Violation};
 use crate::shrink::{EarlyStop, Effort, Minimality, Origin, Shrinkable, Shrinker, Stage, costly};
 use crate::simulate::{Failure, Plan, PlanTree, Rerun, RunId, RunKey, StallKind, TimedFault};
 use crate::system::untyped::{AnyProtocol, AnyScenario};

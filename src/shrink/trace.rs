@@ -4,14 +4,17 @@ use crate::explore::order::minimize_switches;
 use crate::observer::{GRACE, Observer};
 use crate::scenario::audit::KnownViolation;
 use crate::scenario::sampled_inputs::{SampledInput, search_inputs};
-use crate::scenario::{DETERMINISTIC, Violation, NO_PANIC};
+use crate::scenario::{DETERMINISTIC, NO_PANIC, Violation};
 use crate::shrink::Origin;
 use crate::shrink::allowed::Allowed;
 use crate::shrink::faults::ExtraFaults;
 use crate::shrink::fix_status::may_depend_on_samples;
 use crate::shrink::lenient::{self, DebugCache, Replayer, RewriteStrategy};
 use crate::shrink::requests::{Requests, Substitute};
-use crate::shrink::{EarlyStop, Effort, Minimality, SHORT_TRACE, Shrinker, Shrunk, TraceShrinker, costly, edits, search, steps, system, ticks, values, windows};
+use crate::shrink::{
+    EarlyStop, Effort, Minimality, SHORT_TRACE, Shrinker, Shrunk, TraceShrinker, costly, edits,
+    search, steps, system, ticks, values, windows,
+};
 use crate::simulate::RunKey;
 use crate::simulate::run::PreparedScenario;
 use crate::system::replay::replayed;
@@ -151,7 +154,8 @@ pub(crate) fn shrink_trace(
 
     // A simulated run may give another reason than a replay, which is the one that a file must record.
     if search::is_recovery(scenario, invariant) && shrinker.failing != trace {
-        let replay = || replayed(&shrinker.scenario, &shrinker.failing, Some(invariant)).violation();
+        let replay =
+            || replayed(&shrinker.scenario, &shrinker.failing, Some(invariant)).violation();
         if let Ok(Some(failure)) = shrinker.observer.interrupt(GRACE).run(replay) {
             shrinker.violation = failure;
         }

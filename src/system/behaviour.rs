@@ -9,7 +9,7 @@ use crate::protocol::adapters::usage::AdapterUse;
 use crate::protocol::node::try_user_code;
 use crate::protocol::{FairAction, Panic, Protocol, StateExpander, StoredStates};
 use crate::scenario::verdict::Omission;
-use crate::scenario::{ClaimKind, Violation, Reason};
+use crate::scenario::{ClaimKind, Reason, Violation};
 use crate::system::labels::{LabelRows, LoopLabels, has_bit};
 use crate::system::replay::replay_all;
 use crate::system::starts::initial_step_count;

@@ -4,7 +4,9 @@
 use crate::protocol::node::{scenario_error, try_user_code};
 use crate::protocol::{NodeId, Protocol, World};
 use crate::scenario::incremental::IncrementalCheck;
-use crate::scenario::{CheckFactory, CheckResult, Violation, Invariant, MonitorState, Reason, Scenario, Scope};
+use crate::scenario::{
+    CheckFactory, CheckResult, Invariant, MonitorState, Reason, Scenario, Scope, Violation,
+};
 use crate::system::CheckScope;
 use crate::system::convergence::check_converges;
 

@@ -44,7 +44,7 @@ pub(crate) use handler_result::Answer;
 pub(crate) use labels::{ClaimLabels, Labeller};
 pub(crate) use monitors::{Dispatcher, Observations};
 pub(crate) use refinement::{CheckedBy, MappedStates};
-pub(crate) use replay::{Replay};
+pub(crate) use replay::Replay;
 pub(crate) use requests::Unaccepted;
 pub(crate) use search_state::{CheckScope, LastStep, MessageAction, SearchState};
 pub(crate) use search_tree::{ReachedBy, SearchTree};

@@ -8,9 +8,13 @@ use rand_chacha::ChaCha8Rng;
 use crate::protocol::{Act, NodeId, Outbox, Panic, Protocol, Step};
 use crate::scenario::bounds::Assumption;
 use crate::scenario::rebuilding::rebuilding;
-use crate::scenario::{Bound, DETERMINISTIC, Violation, Faults, Scenario, TimerBound};
-use crate::system::starts::{check_start_count, initial_step_count, system_start, system_start_count};
-use crate::system::untyped::{AnyOutbox, AnyProtocol, AnyScenario, AnyStep, typed_steps, untyped_steps};
+use crate::scenario::{Bound, DETERMINISTIC, Faults, Scenario, TimerBound, Violation};
+use crate::system::starts::{
+    check_start_count, initial_step_count, system_start, system_start_count,
+};
+use crate::system::untyped::{
+    AnyOutbox, AnyProtocol, AnyScenario, AnyStep, typed_steps, untyped_steps,
+};
 use crate::system::{Answer, LastStep, LivenessViolation, SearchState, Start};
 use crate::util::lists::distinct;
 use crate::util::random::{Purpose, below, stream};
@@ -78,7 +82,12 @@ pub(crate) fn replay_with(
     on_state: &mut dyn FnMut(Option<&AnyStep>, &SearchState),
 ) -> Replay {
     let diverges = |at: usize, why, enabled| {
-        Replay::WentAnotherWay(Box::new(ReplayDivergence { at, step: steps[at].clone(), why, enabled }))
+        Replay::WentAnotherWay(Box::new(ReplayDivergence {
+            at,
+            step: steps[at].clone(),
+            why,
+            enabled,
+        }))
     };
 
     let initial_steps = initial_step_count(steps);
@@ -139,7 +148,9 @@ pub(crate) fn find_two_views(
 ) -> Option<(Violation, usize)> {
     let invariant = scenario.document_invariant()?.name;
     match replayed(&rebuilding(Cow::Borrowed(scenario)), steps, Some(invariant)) {
-        Replay::Breaks { steps, violation: failure } if failure.has_two_views() => Some((failure, steps)),
+        Replay::Breaks { steps, violation: failure } if failure.has_two_views() => {
+            Some((failure, steps))
+        }
         _ => None,
     }
 }

@@ -4,9 +4,15 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::protocol::node::try_user_code;
-use crate::protocol::{Act, Chooser, ClientId, Envelope, Links, Node, NodeId, Outbox, Panic, Panicked, Protocol, Step, World};
+use crate::protocol::{
+    Act, Chooser, ClientId, Envelope, Links, Node, NodeId, Outbox, Panic, Panicked, Protocol, Step,
+    World,
+};
 use crate::scenario::invariant::{Goal, GoalCondition};
-use crate::scenario::{Bound, BudgetUsage, Violation, Invariant, MonitorState, NO_PANIC, Reason, RefinementKind, Scenario, Scope};
+use crate::scenario::{
+    Bound, BudgetUsage, Invariant, MonitorState, NO_PANIC, Reason, RefinementKind, Scenario, Scope,
+    Violation,
+};
 use crate::system::checks::{check_invariant, violated_before_panic};
 use crate::system::refinement::{observe_action, typed_action};
 use crate::system::starts::initial_step_count;
@@ -307,7 +313,11 @@ impl<P: Protocol> SearchState<P> {
     }
 
     /// Returns whether this state reaches a goal on the nodes. The error is a panic of the goal.
-    pub(crate) fn reaches(&self, scenario: &Scenario<P>, goal: &Goal<P>) -> Result<bool, Violation> {
+    pub(crate) fn reaches(
+        &self,
+        scenario: &Scenario<P>,
+        goal: &Goal<P>,
+    ) -> Result<bool, Violation> {
         match &goal.condition {
             GoalCondition::Nodes(reached) if self.panicked.is_none() => {
                 try_user_code(|| reached(&scenario.protocol, &self.world.nodes))

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use crate::protocol::node::try_user_code;
 use crate::protocol::{Act, Chooser, Node, NodeId, Outbox, Panic, Protocol, Shared, Step, World};
-use crate::scenario::{BudgetUsage, Violation, Scenario};
+use crate::scenario::{BudgetUsage, Scenario, Violation};
 use crate::system::refinement::check_initial_state;
 use crate::system::search_state::initial_monitors;
 use crate::system::untyped::AnyProtocol;

@@ -7,7 +7,9 @@ use crate::counterexample::finish::Given;
 use crate::explore::{Exploration, ExploreOptions};
 use crate::protocol::{Protocol, Saved};
 use crate::report::early_timeout::early_timeout_note;
-use crate::report::limitations::{blocked_timers, drift_note, explored_facts, guard_note, pause_note, simulated_facts, stall_note};
+use crate::report::limitations::{
+    blocked_timers, drift_note, explored_facts, guard_note, pause_note, simulated_facts, stall_note,
+};
 use crate::report::{explored_verdict, simulated_verdict};
 use crate::scenario::Scenario;
 use crate::scenario::facts::Note;

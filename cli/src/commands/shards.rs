@@ -126,7 +126,7 @@ pub(super) fn run(
             match report.failure.filter(|failure| failure.run == kept.run) {
                 Some(failure) => {
                     kept.reason = failure.reason;
-results.kept.push(kept);
+                    results.kept.push(kept);
                 }
                 None => unchecked.push(format!(
                     "the failure of {} is not confirmed ({})",

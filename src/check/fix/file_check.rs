@@ -89,7 +89,12 @@ fn replay_repair(file: &Counterexample, restored: &AnyScenario) -> Replay {
         Some(at) if at < steps && is_simulated(file) => {
             let (step, why) =
                 (file.steps[at].clone(), "its client waits for an answer".to_string());
-            Replay::WentAnotherWay(Box::new(ReplayDivergence { at, step, why, enabled: Vec::new() }))
+            Replay::WentAnotherWay(Box::new(ReplayDivergence {
+                at,
+                step,
+                why,
+                enabled: Vec::new(),
+            }))
         }
         Some(_) | None => replay,
     }

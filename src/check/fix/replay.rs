@@ -120,7 +120,8 @@ impl ReplayReport {
             Replay::RanToEnd | Replay::WentAnotherWay(_) => &file.invariant,
         };
         let invariant = invariant.clone();
-        let has_panicked = matches!(&replay, Replay::Breaks { violation: failure, .. } if failure.is_panic());
+        let has_panicked =
+            matches!(&replay, Replay::Breaks { violation: failure, .. } if failure.is_panic());
         let starts = initial_step_count(&file.steps);
         let outcome = match replay {
             Replay::Breaks { steps, violation: failure } => ReplayOutcome::Breaks {

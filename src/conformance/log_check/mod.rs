@@ -58,7 +58,7 @@ use super::ProgressCallback;
 use crate::counterexample::{Counterexample, FoundBy};
 use crate::protocol::{Act, Saved};
 use crate::scenario::verdict::{Evidence, Omission};
-use crate::scenario::{Violation, Scenario};
+use crate::scenario::{Scenario, Violation};
 use crate::shrink::Minimality;
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyScenario, AnyStep};

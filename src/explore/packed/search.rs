@@ -19,7 +19,7 @@ use crate::protocol::{ClientId, NodeId};
 use crate::recovery::interned::InternedParts;
 use crate::recovery::{Origin, OriginVisitor, Recovery};
 use crate::scenario::facts::{Facts, Reduction, StopReason};
-use crate::scenario::{Bound, Violation, InvariantKind, RefinementKind};
+use crate::scenario::{Bound, InvariantKind, RefinementKind, Violation};
 use crate::system::replay::replayed;
 use crate::system::untyped::{AnyScenario, AnyStep};
 use crate::system::{LastStep, SearchState, Start, Unaccepted, UnchangedMonitors};

@@ -16,7 +16,7 @@ use crate::explore::packed::sleep::SleepSet;
 use crate::explore::packed::tables::{Pairs, Tables};
 use crate::explore::packed::values::Values;
 use crate::explore::packed::visited::Visited;
-use crate::scenario::{Violation, RefinementKind};
+use crate::scenario::{RefinementKind, Violation};
 use crate::system::MappedStates;
 use crate::system::untyped::AnyScenario;
 

@@ -33,7 +33,7 @@ use crate::protocol::transitions::state_expander::purity_note;
 use crate::protocol::{NodeId, Panic, Protocol, Shared, Steps, StoredStates};
 use crate::recovery::{Origin, OriginVisitor};
 use crate::scenario::facts::{Note, StopReason};
-use crate::scenario::{Bound, Violation, RefinementKind, Scope, TimerBound};
+use crate::scenario::{Bound, RefinementKind, Scope, TimerBound, Violation};
 use crate::system::untyped::{AnyProtocol, AnyScenario, AnyState, AnyStep};
 use crate::system::{LastStep, LivenessViolation, SearchState};
 use crate::util::shape::Shape;

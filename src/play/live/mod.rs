@@ -226,10 +226,7 @@ impl LiveRun {
         if self.shown.position() >= Self::MAX_STEPS {
             return Some(format!("a run has at most {} steps: go back first", Self::MAX_STEPS));
         }
-        let violation = self
-            .shown
-            .state()
-            .failure(&self.play.scenario, LastStep::UNKNOWN, None)?;
+        let violation = self.shown.state().failure(&self.play.scenario, LastStep::UNKNOWN, None)?;
         Some(format!("{} is violated here: go back first", violation.invariant))
     }
 

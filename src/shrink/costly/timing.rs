@@ -68,8 +68,7 @@ fn fails_at(
     let mut replayer = Replayer::new(scenario, RewriteStrategy::MostSimilar, &mut cache);
     let kind = FailureKind::of(scenario, violation, &[]);
     lenient::fails(scenario, &steps, &kind, &mut replayer).is_some_and(|(timed, found)| {
-        found == *violation
-            && corrected_times(scenario, &timed).is_none()
+        found == *violation && corrected_times(scenario, &timed).is_none()
     })
 }
 

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 
 use rand_chacha::ChaCha8Rng;
 
-use crate::scenario::{DETERMINISTIC, Violation, InvariantKind};
+use crate::scenario::{DETERMINISTIC, InvariantKind, Violation};
 use crate::shrink::TraceShrinker;
 use crate::shrink::edits::linked::{EditedReplay, LinkedTrace, Orphans, Slot};
 use crate::shrink::edits::mutations::Mutator;

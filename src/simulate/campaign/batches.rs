@@ -147,8 +147,9 @@ impl CampaignTotals {
             }
             // Without a limit, the result must not depend on the number of threads.
             if runs_programs && interrupted.is_some() && interrupt.reason().is_some() {
-                self.later_failure =
-                    rounds.flatten().find_map(|round| Some((round.entry, round.outcome.violation?)));
+                self.later_failure = rounds
+                    .flatten()
+                    .find_map(|round| Some((round.entry, round.outcome.violation?)));
             }
             self.abandoned = interrupted.as_mut().and_then(|round| round.abandoned.take());
             stopped = interrupted

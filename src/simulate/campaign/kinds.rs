@@ -7,8 +7,8 @@ use splitbrain_invariants::interrupt::Interrupt;
 
 use crate::scenario::Violation;
 use crate::scenario::failure::Details;
-use crate::scenario::failure::saved::{SavedFailure, SavedNeeds};
 use crate::scenario::failure::identity::Identity;
+use crate::scenario::failure::saved::{SavedFailure, SavedNeeds};
 use crate::simulate::campaign::entry::Entry;
 use crate::simulate::campaign::recording::record_failure;
 use crate::simulate::campaign::runner::Runner;
@@ -47,7 +47,8 @@ impl DistinctFailure {
     fn of(kept: &KeptFailure) -> DistinctFailure {
         let (plan, counterexample) = (kept.plan.clone(), kept.file.get().cloned().flatten());
         let (invariant, reason) = (kept.failure.invariant.clone(), kept.failure.reason.clone());
-        let ((failure, needs), run, alike) = (kept.failure.details().to_saved(), kept.run, kept.alike);
+        let ((failure, needs), run, alike) =
+            (kept.failure.details().to_saved(), kept.run, kept.alike);
         DistinctFailure { run, invariant, reason, failure, needs, alike, plan, counterexample }
     }
 

@@ -7,13 +7,15 @@ use splitbrain_invariants::interrupt::Interrupt;
 use crate::protocol::Act;
 use crate::protocol::panic_site::{RecordedPanic, recording};
 use crate::scenario::unreplayable::UnreplayableRun;
-use crate::scenario::{DETERMINISTIC, Violation, NO_PANIC};
+use crate::scenario::{DETERMINISTIC, NO_PANIC, Violation};
 use crate::simulate::campaign::Failure;
 use crate::simulate::campaign::entry::Entry;
 use crate::simulate::campaign::runner::Runner;
 use crate::simulate::campaign::sampler::RunId;
 use crate::system::Replay;
-use crate::system::replay::{ReplayDivergence, find_two_views, replay_all, replayed, without_monitors};
+use crate::system::replay::{
+    ReplayDivergence, find_two_views, replay_all, replayed, without_monitors,
+};
 use crate::system::untyped::numbered_cluster::RecordLevel;
 use crate::system::untyped::{AnyScenario, AnyStep};
 use crate::util::changes::difference;
@@ -59,7 +61,11 @@ fn unreplayed(entry: &Entry, failure: &Violation, trace: Vec<AnyStep>) -> Failur
 }
 
 /// Returns the violation and the steps of a failing run. A known violation does not hide `failed`.
-fn record(runner: &Runner<'_>, entry: &Entry, failed: &Violation) -> (Option<Violation>, Vec<AnyStep>) {
+fn record(
+    runner: &Runner<'_>,
+    entry: &Entry,
+    failed: &Violation,
+) -> (Option<Violation>, Vec<AnyStep>) {
     let run = |only| runner.prepared.run_recorded(&entry.plan, entry.key(), only, RecordLevel::All);
     let (mut outcome, mut journal) = run(runner.campaign.only.as_deref());
     if outcome.violation.as_ref().is_some_and(|found| runner.find_known(found).is_some()) {

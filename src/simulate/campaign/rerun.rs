@@ -240,12 +240,7 @@ impl Rerun {
 
     /// Repeats the run. An earlier release may have saved it, so it keeps the rules of that time if
     /// only those give the saved stall.
-    fn repeat(
-        &self,
-        scenario: &AnyScenario,
-        goal: &str,
-        level: RecordLevel,
-    ) -> (Outcome, Journal) {
+    fn repeat(&self, scenario: &AnyScenario, goal: &str, level: RecordLevel) -> (Outcome, Journal) {
         let run = |rules| {
             let prepared = PreparedScenario::with_rules(scenario, rules);
             prepared.run_recorded(&self.plan, self.key(), Some(goal), level)

@@ -220,7 +220,7 @@ impl<'a> Runner<'a> {
             let length = if is_partial { plan.stormy.min(outcome.lasted) } else { plan.stormy };
             raise(&mut outcome.counts.longest_fault_phase_micros, length.as_micros().max(1));
             let is_short = self.fitted().of(key.id).full_length() > Some(plan.stormy);
-outcome.counts.shortened_fault_phases += u64::from(is_short && !is_stopped);
+            outcome.counts.shortened_fault_phases += u64::from(is_short && !is_stopped);
         }
         result.outcome.counts.spent_allowances += u64::from(is_stopped);
         (Entry::new(key, plan), result)
@@ -279,7 +279,8 @@ outcome.counts.shortened_fault_phases += u64::from(is_short && !is_stopped);
             abandon(why);
         }
         // Latency matters only to a protocol that sends messages.
-        if self.adds_tail && round.outcome.violation.is_none() && round.outcome.tally.delivered > 0 {
+        if self.adds_tail && round.outcome.violation.is_none() && round.outcome.tally.delivered > 0
+        {
             self.add_tail(&mut round, key);
         }
         round
@@ -316,7 +317,7 @@ outcome.counts.shortened_fault_phases += u64::from(is_short && !is_stopped);
         let outcome = &mut result.outcome;
         let name = self.find_known(outcome.violation.as_ref()?)?.name();
         let violation = outcome.violation.take()?;
-outcome.counts.known.insert(name.to_string(), 1);
+        outcome.counts.known.insert(name.to_string(), 1);
         outcome.violation = self.hidden_by(&violation, entry, outcome.tally.steps);
         // As for any failed run, a check of convergence is not missing.
         outcome.asked_to_settle = 1;
@@ -331,7 +332,8 @@ outcome.counts.known.insert(name.to_string(), 1);
         while self.find_known(&found).is_some() {
             scenario.find_invariant(&found.invariant).filter(|_| self.campaign.only.is_none())?;
             scenario.invariants.retain(|other| other.name != found.invariant);
-            found = PreparedScenario::new(&scenario).run(&entry.plan, entry.key(), None).violation?;
+            found =
+                PreparedScenario::new(&scenario).run(&entry.plan, entry.key(), None).violation?;
         }
         Some(found)
     }
@@ -412,7 +414,9 @@ impl Outcome {
         // No `..`, so that a new field is a compile error here. Virtual time and client metrics
         // describe timed runs: under constant faults they say nothing about a protocol.
         let Outcome {
-violation, tally: _, counts,
+            violation,
+            tally: _,
+            counts,
             goals,
             marks,
             lasted: _,
@@ -427,7 +431,7 @@ violation, tally: _, counts,
             digest: _,
         } = added;
         self.violation = violation;
-self.counts.merge(&counts);
+        self.counts.merge(&counts);
         self.goals.iter_mut().zip(goals).for_each(|(reached, also)| *reached |= also);
         for (mark, times) in marks {
             *self.marks.entry(mark).or_default() += times;

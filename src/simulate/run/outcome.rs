@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::protocol::Span;
-use crate::scenario::{Violation, FaultKinds};
+use crate::scenario::{FaultKinds, Violation};
 use crate::simulate::counts::Counts;
 use crate::simulate::run::deadline::Stall;
 use crate::simulate::run::measures::Measures;
@@ -53,7 +53,7 @@ impl Outcome {
     pub(super) fn initial() -> Outcome {
         Outcome {
             violation: None,
- counts: Counts::default(),
+            counts: Counts::default(),
             tally: Tally::default(),
             goals: Vec::new(),
             marks: BTreeMap::new(),

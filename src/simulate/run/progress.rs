@@ -56,7 +56,8 @@ impl Run<'_> {
         if reason.is_some() {
             self.deadline.stall = Some(self.stall(missed));
         }
-        self.outcome.violation = reason.map(|error| Violation::because(progress.name, error.into()));
+        self.outcome.violation =
+            reason.map(|error| Violation::because(progress.name, error.into()));
     }
 
     /// Shows the step that `me` has just taken to the audit, before its messages are sent.

@@ -6,7 +6,7 @@ use crate::protocol::cuts::Cuts;
 use crate::protocol::{Links, NodeId};
 use crate::recovery::{Origin, Recovery, SHORTENING_STATES, UnfinishedRun, sample_failure};
 use crate::scenario::verdict::Omission;
-use crate::scenario::{Violation, Faults, InvariantKind, Scope};
+use crate::scenario::{Faults, InvariantKind, Scope, Violation};
 use crate::simulate::plan::permanent_cuts;
 use crate::simulate::plan::traits::RunTraits;
 use crate::simulate::run::event_queue::{Delivery, SimEvent};
@@ -129,7 +129,8 @@ impl PreparedScenario<'_> {
         let mut run = Run::new(self, &mut *cluster, plan, key, only);
         run.checks.ends_if_undecided = true;
         run.execute();
-        let invariant = self.scenario.find_invariant(&run.finish().0.outcome.violation?.invariant)?;
+        let invariant =
+            self.scenario.find_invariant(&run.finish().0.outcome.violation?.invariant)?;
         invariant.recovery_rules()?;
         let trace = cluster.journal().steps;
         let (state, _) = SearchState::after_trace(self.scenario, &trace);

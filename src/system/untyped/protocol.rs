@@ -8,12 +8,17 @@ use std::sync::{Arc, OnceLock};
 
 use crate::protocol::adapters::usage::{SharedUsage, Usage};
 use crate::protocol::node::Knockout;
-use crate::protocol::{Answered, ByzantineNodes, ClientId, Connections, Embeds, Label, Node, NodeId, Occurrence, Outbox, Protocol, RandomInputs, RuntimeHooks, Shared, StateView, Steps, Summary, Terms};
+use crate::protocol::{
+    Answered, ByzantineNodes, ClientId, Connections, Embeds, Label, Node, NodeId, Occurrence,
+    Outbox, Protocol, RandomInputs, RuntimeHooks, Shared, StateView, Steps, Summary, Terms,
+};
 use crate::scenario::audit::KnownViolation;
-use crate::scenario::{Violation, SampledOperation, To};
+use crate::scenario::{SampledOperation, To, Violation};
 use crate::system::untyped::numbered_cluster::ClusterFactory;
 use crate::system::untyped::recipes::Recipes;
-use crate::system::untyped::{AnyNode, AnyOccurrence, AnyOutbox, AnyScenario, AnyState, AnyStep, Codec, Value, typed};
+use crate::system::untyped::{
+    AnyNode, AnyOccurrence, AnyOutbox, AnyScenario, AnyState, AnyStep, Codec, Value, typed,
+};
 
 /// A type-erased protocol. The engines are compiled for this type only.
 #[derive(Clone)]

@@ -86,11 +86,7 @@ pub(super) fn update_failure(
 }
 
 /// Returns whether a replay violates the file's invariant at the recorded step.
-pub(super) fn is_reworded(
-    file: &Counterexample,
-    scenario: &AnyScenario,
-    replay: &Replay,
-) -> bool {
+pub(super) fn is_reworded(file: &Counterexample, scenario: &AnyScenario, replay: &Replay) -> bool {
     let Replay::Breaks { steps, violation: failure } = replay else { return false };
     *steps == file.length()
         && failure.invariant == file.invariant

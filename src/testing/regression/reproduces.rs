@@ -71,7 +71,9 @@ fn describe_change(
 ) -> Option<String> {
     let if_fixed = "If the bug is fixed, use `assert_fixed`.";
     Some(match replay {
-        Replay::Breaks { steps, violation: failure } if file.is_as_recorded(*steps, failure) => return None,
+        Replay::Breaks { steps, violation: failure } if file.is_as_recorded(*steps, failure) => {
+            return None;
+        }
         Replay::RanToEnd if file.breaks_nothing() => return None,
         Replay::Breaks { steps, violation: failure } => format!(
             "violates `{}` after step {}: {}\nrecorded: after step {}: {}",

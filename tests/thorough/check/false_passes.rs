@@ -119,11 +119,7 @@ fn a_checkpoint_does_not_vouch_for_another_predicate() {
             "low",
         ),
         (goal(|_, nodes| nodes[1].state == 3), goal(|_, nodes| nodes[1].state == 4), "far"),
-        (
-            constraint(|_, global| global.nodes[1].state < 1),
-            constraint(|_, _| true),
-            "bounded",
-        ),
+        (constraint(|_, global| global.nodes[1].state < 1), constraint(|_, _| true), "bounded"),
     ];
     for (passes, fails, name) in cases {
         let folder = tempfile::tempdir().expect("a folder");

@@ -8,8 +8,8 @@ use std::sync::atomic::Ordering::Relaxed;
 use splitbrain::explore::Limits;
 use splitbrain::testing::assert_reproduces;
 use splitbrain::{Enabled, Mapping, Protocol, Scenario, Transitions, Verdict, data};
-use test_support::save_in_format_1;
 use test_support::engine::run_search;
+use test_support::files::save_in_format_1;
 use test_support::golden::{pin, pin_lines};
 
 use crate::testing::ring::{assert_contains, saved};

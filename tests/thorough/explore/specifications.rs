@@ -5,8 +5,8 @@ use splitbrain::explore::{ExploreOptions, Limits, explore};
 use splitbrain::report::Note;
 use splitbrain::testing::{CheckOptions, assert_reproduces};
 use splitbrain::{Enabled, Scenario, Transitions, data};
-use test_support::save_in_format_1;
 use test_support::engine::{run_search, violations};
+use test_support::files::save_in_format_1;
 use test_support::golden::{panic_message, pin};
 
 use crate::testing::ring::saved;
@@ -92,7 +92,11 @@ fn a_panic_names_no_node_and_its_former_wording_reproduces() {
     pin(&file.reason);
 
     let folder = tempfile::tempdir().expect("a folder");
-    save_in_format_1(&file.to_json(), "n0's handler panicked: no such cell", &folder.path().join("old.json"));
+    save_in_format_1(
+        &file.to_json(),
+        "n0's handler panicked: no such cell",
+        &folder.path().join("old.json"),
+    );
     assert_reproduces(folder, &[scenario]);
 }
 

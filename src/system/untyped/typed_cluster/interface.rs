@@ -7,14 +7,20 @@ use crate::invariants::InvariantError;
 use crate::protocol::connections::{Arrival, ConnectionFault, ConnectionWork, PeerStatus, Segment};
 use crate::protocol::node::{catch_panic, in_user_code, scenario_error, try_user_code};
 use crate::protocol::pacing::{Flow, Pacing};
-use crate::protocol::{Act, Chooser, ClientId, Links, Node, NodeId, Occurrence, Outbox, Panic, Protocol, Shared, Span, Step, World};
+use crate::protocol::{
+    Act, Chooser, ClientId, Links, Node, NodeId, Occurrence, Outbox, Panic, Protocol, Shared, Span,
+    Step, World,
+};
 use crate::scenario::Violation;
 use crate::scenario::audit::{AuditedStep, RunStatus};
 use crate::scenario::invariant::GoalCondition;
 use crate::scenario::rules::To;
 use crate::system::checks::violated_before_panic;
 use crate::system::search_state::violations_of;
-use crate::system::untyped::numbered_cluster::{AnyRequest, Cluster, ClusterEvent, DynHash, HandlerOutput, Journal, LastChange, RecordLevel, StepOutput, StepResult};
+use crate::system::untyped::numbered_cluster::{
+    AnyRequest, Cluster, ClusterEvent, DynHash, HandlerOutput, Journal, LastChange, RecordLevel,
+    StepOutput, StepResult,
+};
 use crate::system::untyped::scenario::{untyped_steps, untyped_world};
 use crate::system::untyped::{AnyWatch, AnyWorld, Value};
 use crate::system::{CheckScope, Dispatcher};
