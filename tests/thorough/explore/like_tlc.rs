@@ -9,7 +9,7 @@ use splitbrain::explore::Limits;
 use splitbrain::testing::assert_reproduces;
 use splitbrain::{Enabled, Mapping, Protocol, Scenario, Transitions, Verdict, data};
 use test_support::engine::run_search;
-use test_support::files::save_in_format_1;
+use test_support::files::in_format_1;
 use test_support::golden::{pin, pin_lines};
 
 use crate::testing::ring::{assert_contains, saved};
@@ -85,7 +85,8 @@ fn a_deadlock_or_a_panic_within_the_constraint_is_reported() {
 fn a_deadlock_that_was_saved_in_the_old_wording_reproduces() {
     let folder = tempfile::tempdir().expect("a folder");
     let file = cells(true).explore().assert_violates("no-deadlock").clone();
-    save_in_format_1(&file.to_json(), "it is not so in 3", &folder.path().join("old.json"));
+    let old = in_format_1(&file.to_json(), "it is not so in 3");
+    std::fs::write(folder.path().join("old.json"), old).expect("it is saved");
     assert_reproduces(folder, &[cells(true)]);
 }
 

@@ -6,7 +6,7 @@ use splitbrain::report::Note;
 use splitbrain::testing::{CheckOptions, assert_reproduces};
 use splitbrain::{Enabled, Scenario, Transitions, data};
 use test_support::engine::{run_search, violations};
-use test_support::files::save_in_format_1;
+use test_support::files::in_format_1;
 use test_support::golden::{panic_message, pin};
 
 use crate::testing::ring::saved;
@@ -92,11 +92,8 @@ fn a_panic_names_no_node_and_its_former_wording_reproduces() {
     pin(&file.reason);
 
     let folder = tempfile::tempdir().expect("a folder");
-    save_in_format_1(
-        &file.to_json(),
-        "n0's handler panicked: no such cell",
-        &folder.path().join("old.json"),
-    );
+    let old = in_format_1(&file.to_json(), "n0's handler panicked: no such cell");
+    std::fs::write(folder.path().join("old.json"), old).expect("it is saved");
     assert_reproduces(folder, &[scenario]);
 }
 

@@ -26,12 +26,9 @@ fn bug_names_round_trip() {
 fn a_file_from_before_the_model_changed_its_inputs_replays_as_recorded() {
     let path = format!("{}/raft-candidate-never-retries.json", crate::COUNTEREXAMPLES);
     let text = read_text(&path);
-    // Those releases did not save the kind of the violation.
-    let text: String = text.lines().filter(|line| !line.contains("\"violation\":")).collect();
     let catalog = crate::catalog();
     for prefix in ["without further faults, not within 20s: ", ""] {
-        let older = text.replace("once calm, a run ends: ", prefix);
-        assert_ne!(older, text);
+        let older = test_support::files::in_format_1(&text, &format!("{prefix}nobody leads"));
         let model = catalog.model_of(&older, &path).expect("a model of the catalog");
         let replayed = model.replay(&older, &path, false).expect("a valid file").outcome;
         let is_as_recorded = matches!(replayed, ReplayOutcome::Breaks { as_recorded: true, .. });

@@ -13,6 +13,7 @@ use splitbrain::{
     RecoveryConfig, Scenario, Terms, Units, Verdict, data,
 };
 use test_support::engine::{require, run_search};
+use test_support::files::in_format_1;
 use test_support::golden::{pin, pin_lines};
 
 use super::protocols::{Commit, FIRST, Party};
@@ -195,8 +196,11 @@ fn a_file_replays_with_the_loss_under_which_it_was_found() {
     let lossy = proposers(3, 1, false).invariant(chosen_despite_loss());
     let file = lossy.explore().assert_violates("chosen").clone();
     let reliable = proposers(3, 1, false).invariant(chosen());
+    let in_words = |reason: &str| {
+        Counterexample::<Duel>::parse(&in_format_1(&file.to_json(), reason), "old").unwrap()
+    };
     let reproduces = |reason: &str| {
-        let file = Counterexample { reason: reason.to_string(), ..file.clone() };
+        let file = in_words(reason);
         matches!(file.replay(&reliable), Replay::Breaks { steps, violation } if file.is_as_recorded(steps, &violation))
     };
     assert!(reproduces(&file.reason));
@@ -204,8 +208,7 @@ fn a_file_replays_with_the_loss_under_which_it_was_found() {
         reproduces("once calm, a run ends: no proposer has finished"),
         "as earlier releases wrote it"
     );
-    let reason = "after faults stop, a run ends: no proposer has finished".to_string();
-    let without_loss = Counterexample { reason, ..file };
+    let without_loss = in_words("after faults stop, a run ends: no proposer has finished");
     assert!(matches!(without_loss.replay(&reliable), Replay::RanToEnd));
 }
 
@@ -215,14 +218,23 @@ fn the_saved_loss_assumption_decides_the_replay_whatever_the_reason_says() {
     let file = lossy.explore().assert_violates("chosen").clone();
     let reliable = proposers(3, 1, false).invariant(chosen());
     let mut json: serde_json::Value = serde_json::from_str(&file.to_json()).unwrap();
-    assert_eq!(json["violation"], serde_json::json!({ "kind": "recovery", "loss": true }));
+    let lost = json["failure"]["recovery"]["lost"].clone();
+    assert!(lost.is_u64(), "{json}");
     for reason in [&file.reason, "reworded", "after faults stop, reworded"] {
         for loss in [false, true] {
             json["reason"] = reason.into();
-            json["violation"]["loss"] = loss.into();
-            let edited = Counterexample::<Duel>::parse(&json.to_string(), "edited").unwrap();
-            assert_eq!(matches!(edited.replay(&reliable), Replay::Breaks { .. }), loss, "{reason}");
-            assert_eq!(edited, serde_json::from_str(&json.to_string()).unwrap());
+            json["failure"]["recovery"]["lost"] = loss.then(|| lost.clone()).into();
+            let kind = format!(r#"{{"violation":{{"kind":"recovery","loss":{loss}}},"#);
+            let old = in_format_1(&json.to_string(), reason).replacen('{', &kind, 1);
+            for text in [json.to_string(), old] {
+                let edited = Counterexample::<Duel>::parse(&text, "edited").unwrap();
+                assert_eq!(
+                    matches!(edited.replay(&reliable), Replay::Breaks { .. }),
+                    loss,
+                    "{text}"
+                );
+                assert_eq!(edited, serde_json::from_str(&text).unwrap());
+            }
         }
     }
 }

@@ -58,7 +58,8 @@ fn a_file_keeps_the_seeds_with_which_its_values_shrink() {
     // Its run can then not be repeated for them.
     file["found_by"] = json!({ "engine": "hand" });
 
-    let model: &dyn AnyModel = &Scenarios::new(String::leak(buggy.model.clone())).check(buggy.clone());
+    let model: &dyn AnyModel =
+        &Scenarios::new(String::leak(buggy.model.clone())).check(buggy.clone());
     let has_smallest_value = |file: &Value| {
         let shrunk = model.shrink(&file.to_string(), "bug", Effort::default(), &mut NoObserver);
         shrunk.unwrap().counterexample.file.contains(r#"{"Add":65536}"#)
