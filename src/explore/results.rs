@@ -15,7 +15,7 @@ use crate::system::untyped::{AnyProtocol, AnyScenario, AnyStep, ConvertSteps};
 
 /// A violation, with a shortest trace that leads to it.
 #[doc(alias = "counterexample")]
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub struct Found<P: Protocol = AnyProtocol> {
     /// The name of the violated invariant.
     pub invariant: String,
@@ -24,6 +24,15 @@ pub struct Found<P: Protocol = AnyProtocol> {
     /// The steps from the initial state to the violation.
     pub trace: Vec<Step<P>>,
     details: Details,
+}
+
+/// Leaves out the line of a panic, which only some searches know.
+impl<P: Protocol> std::fmt::Debug for Found<P> {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let mut found = f.debug_struct("Found");
+        found.field("invariant", &self.invariant).field("reason", &self.reason);
+        found.field("trace", &self.trace).finish()
+    }
 }
 
 /// The result of an exploration.
