@@ -55,7 +55,7 @@ pub enum Error {
     NothingToShrink(String),
 }
 
-/// A model with its protocol type erased. Every [`Model`] implements it.
+/// A model with its protocol type erased. To implement it, implement [`Model`].
 pub trait AnyModel: Send + Sync {
     /// Returns the model's name on the command line.
     fn name(&self) -> &'static str;
@@ -70,27 +70,19 @@ pub trait AnyModel: Send + Sync {
     /// Returns the scenario and the goal for the diagram on the model's page, if it names any.
     fn picture(&self) -> Option<(&'static str, &'static str)>;
     /// Returns the fields that diagrams highlight.
-    fn highlights(&self) -> Highlights {
-        Highlights::default()
-    }
+    fn highlights(&self) -> Highlights;
     /// Returns the parameters from which scenarios are built.
     fn parameters(&self) -> &'static [Parameter];
     /// Returns the parameters that are lists.
     #[doc(hidden)]
-    fn list_parameters(&self) -> &'static [ListParameter] {
-        &[]
-    }
+    fn list_parameters(&self) -> &'static [ListParameter];
     /// Returns the scenarios.
     fn scenarios(&self) -> &'static [ScenarioInfo];
     /// Returns the names of the scenarios that get a [reduced search](crate::explore#reduced-search)
     /// by default.
-    fn reduced_scenarios(&self) -> &'static [&'static str] {
-        &[]
-    }
+    fn reduced_scenarios(&self) -> &'static [&'static str];
     /// See [`Model::played`].
-    fn played(&self) -> Option<(&'static str, &'static [(&'static str, u64)])> {
-        None
-    }
+    fn played(&self) -> Option<(&'static str, &'static [(&'static str, u64)])>;
     /// Returns the known bugs that can be enabled.
     fn bugs(&self) -> &'static [BugInfo];
     /// Returns the bugs that simulation does not find in reasonable time, each with the reason.
@@ -99,19 +91,13 @@ pub trait AnyModel: Send + Sync {
     fn equivalents(&self) -> &'static [Equivalent];
     /// Returns `self`, so that the provided methods can call code that is compiled only once.
     #[doc(hidden)]
-    fn itself(&self) -> &dyn AnyModel {
-        unreachable!("only an implementation of `Model` can be built")
-    }
+    fn itself(&self) -> &dyn AnyModel;
     /// Builds the requested scenario with its types erased.
     #[doc(hidden)]
-    fn system(&self, _: &ScenarioRequest<'_>) -> Result<AnyScenario, String> {
-        unreachable!("only an implementation of `Model` can be built")
-    }
+    fn system(&self, _: &ScenarioRequest<'_>) -> Result<AnyScenario, String>;
     /// Returns the serializer of the protocol's values.
     #[doc(hidden)]
-    fn codec(&self) -> Box<dyn Codec> {
-        unreachable!("only an implementation of `Model` can be built")
-    }
+    fn codec(&self) -> Box<dyn Codec>;
 
     /// Describes the invariants, goals and bounds of the requested scenario.
     ///
@@ -133,21 +119,20 @@ pub trait AnyModel: Send + Sync {
         observer: &mut dyn Observer,
     ) -> Result<ExploreReport, Error> {
         let reduce = self.reduced_scenarios().contains(&request.scenario.as_str());
-        let options = ExploreOptions::from(limits.clone()).reduce(reduce);
-        operations::explore(self.itself(), request, &options, observer)
+        self.explore_using(request, &ExploreOptions::from(limits.clone()).reduce(reduce), observer)
     }
 
     /// Like [`explore`](AnyModel::explore), but the options decide whether the search is reduced.
     ///
     /// # Errors
-    /// The same as [`explore`](AnyModel::explore). The default implementation calls that.
+    /// The same as [`explore`](AnyModel::explore).
     fn explore_using(
         &self,
         request: &Request,
         options: &ExploreOptions,
         observer: &mut dyn Observer,
     ) -> Result<ExploreReport, Error> {
-        self.explore(request, options.limits(), observer)
+        operations::explore(self.itself(), request, options, observer)
     }
 
     /// Simulates a scenario, and shrinks the first failed run if an effort is given.
@@ -161,16 +146,14 @@ pub trait AnyModel: Send + Sync {
         effort: Option<Effort>,
         observer: &mut dyn Observer,
     ) -> Result<SimulateReport, Error> {
-        Ok(operations::simulate(self.itself(), request, campaign, Sampler::Both, effort, observer)?
-            .0)
+        Ok(self.simulate_with(request, campaign, Sampler::Both, effort, observer)?.0)
     }
 
     /// Like [`simulate`](AnyModel::simulate), but makes only the kinds of run that `sampler`
     /// selects, and also returns the count of paced runs and the typed facts.
     ///
     /// # Errors
-    /// The same as [`simulate`](AnyModel::simulate). The default implementation calls that, so it
-    /// counts no paced runs and cannot select a sampler.
+    /// The same as [`simulate`](AnyModel::simulate).
     fn simulate_with(
         &self,
         request: &Request,
@@ -179,40 +162,37 @@ pub trait AnyModel: Send + Sync {
         effort: Option<Effort>,
         observer: &mut dyn Observer,
     ) -> Result<(SimulateReport, PacedRuns, Facts), Error> {
-        if sampler != Sampler::Both {
-            return Err(RequestError(format!("`{}` cannot select a sampler", self.name())).into());
-        }
-        let report = self.simulate(request, campaign, effort, observer)?;
-        let facts = Facts::from_text(self.bounds(request, Engine::Simulate)?, &report);
-        Ok((report, PacedRuns::default(), facts))
+        operations::simulate(self.itself(), request, campaign, sampler, effort, observer)
     }
 
     /// Returns the bounds and assumptions of a check by `engine`.
     ///
     /// # Errors
-    /// The same as [`describe`](AnyModel::describe), whose text the default implementation wraps.
+    /// The same as [`describe`](AnyModel::describe).
     fn bounds(&self, request: &Request, engine: Engine) -> Result<Vec<Assumption>, Error> {
-        let system = self.describe(request)?;
-        let texts = if engine == Engine::Simulate { system.assumptions } else { system.bounds };
-        Ok(texts.into_iter().map(Assumption::Other).collect())
+        let scenario = build_requested(self.itself(), request)?;
+        Ok(match engine {
+            Engine::Explore | Engine::ExploreDeep => scenario.exploration_bounds(),
+            Engine::Simulate => scenario.simulation_bounds(),
+        })
     }
 
     /// Returns the names that the scenario gives to its first nodes.
     #[doc(hidden)]
-    fn node_names(&self, _: &Request) -> Vec<&'static str> {
-        Vec::new()
+    fn node_names(&self, request: &Request) -> Vec<&'static str> {
+        build_requested(self.itself(), request).map(|scenario| scenario.names).unwrap_or_default()
     }
 
     /// Returns the requested scenario, with the full name of its protocol's type of timers.
     #[doc(hidden)]
-    fn erased(&self, _: &Request) -> Option<(AnyScenario, &'static str)> {
-        None
-    }
+    fn erased(&self, request: &Request) -> Option<(AnyScenario, &'static str)>;
 
     /// Returns the omission that a simulation will report if no run can inject a requested fault.
     #[doc(hidden)]
-    fn omitted_fault(&self, _: &Request, _: &Plans) -> Option<Omission> {
-        None
+    fn omitted_fault(&self, request: &Request, plans: &Plans) -> Option<Omission> {
+        let scenario = build_requested(self.itself(), request).ok()?;
+        scenario.validate().ok()?;
+        not_injected(&scenario, plans)
     }
 
     /// Reports the saved results of a campaign ([`Campaign::from`]) that cannot resume, for the
@@ -341,14 +321,6 @@ pub trait AnyModel: Send + Sync {
 }
 
 impl<M: Model> AnyModel for M {
-    fn explore_using(
-        &self,
-        request: &Request,
-        options: &ExploreOptions,
-        observer: &mut dyn Observer,
-    ) -> Result<ExploreReport, Error> {
-        operations::explore(self, request, options, observer)
-    }
     fn reduced_scenarios(&self) -> &'static [&'static str] {
         Model::reduced_scenarios(self)
     }
@@ -358,28 +330,6 @@ impl<M: Model> AnyModel for M {
     fn erased(&self, request: &Request) -> Option<(AnyScenario, &'static str)> {
         let timer_type = std::any::type_name::<<M::Protocol as crate::Protocol>::Timer>();
         Some((build_requested(self, request).ok()?, timer_type))
-    }
-    fn omitted_fault(&self, request: &Request, plans: &Plans) -> Option<Omission> {
-        let scenario = build_requested(self, request).ok()?;
-        scenario.validate().ok()?;
-        not_injected(&scenario, plans)
-    }
-    fn bounds(&self, request: &Request, engine: Engine) -> Result<Vec<Assumption>, Error> {
-        let scenario = build_requested(self, request)?;
-        Ok(match engine {
-            Engine::Explore | Engine::ExploreDeep => scenario.exploration_bounds(),
-            Engine::Simulate => scenario.simulation_bounds(),
-        })
-    }
-    fn simulate_with(
-        &self,
-        request: &Request,
-        campaign: &Campaign,
-        sampler: Sampler,
-        effort: Option<Effort>,
-        observer: &mut dyn Observer,
-    ) -> Result<(SimulateReport, PacedRuns, Facts), Error> {
-        operations::simulate(self, request, campaign, sampler, effort, observer)
     }
     fn name(&self) -> &'static str {
         Model::name(self)
@@ -422,9 +372,6 @@ impl<M: Model> AnyModel for M {
     }
     fn itself(&self) -> &dyn AnyModel {
         self
-    }
-    fn node_names(&self, request: &Request) -> Vec<&'static str> {
-        build_requested(self, request).map(|scenario| scenario.names).unwrap_or_default()
     }
     fn system(&self, request: &ScenarioRequest<'_>) -> Result<AnyScenario, String> {
         Ok(self.build(request)?.erased_saved_via(self.adapter()))

@@ -14,7 +14,7 @@ pub(crate) enum CheckError {
 }
 
 impl CheckError {
-    /// Converts to the released error type, which cannot gain a variant for a refused thread.
+    /// Converts to the error of a catalog, which reports a refused thread as a fault of the scenario.
     pub(super) fn into_catalog_error(self) -> catalog::Error {
         catalog::Error::Scenario(self.to_string())
     }

@@ -397,15 +397,6 @@ impl SimulateReport {
     }
 }
 
-impl Facts {
-    /// Returns the facts of a simulation whose notes are known only as text.
-    #[doc(hidden)]
-    pub fn from_text(bounds: Vec<Assumption>, report: &SimulateReport) -> Facts {
-        let notes = report.untested.iter().cloned().map(Note::Other).collect();
-        Facts { bounds, notes, ..Facts::default() }
-    }
-}
-
 impl FailureReport {
     /// Builds a report from what a campaign file records about a failed run, apart from its steps.
     pub(crate) fn from_saved(

@@ -134,8 +134,7 @@ impl EarlyStop {
         }
     }
 
-    /// Returns the name of the last [`Stage`] after such a stop. The released results have no other
-    /// field for it.
+    /// Returns the name of the last [`Stage`] after such a stop.
     fn stage(self) -> &'static str {
         match self {
             EarlyStop::OutOfBudget => "out of budget",

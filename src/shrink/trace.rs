@@ -363,7 +363,7 @@ impl TraceShrinker<'_> {
     /// depends on whether restarts are allowed and on the client scripts.
     pub(super) fn violation_of(&self, trace: &[AnyStep]) -> Option<Violation> {
         match replayed(&self.scenario, trace, Some(&self.violation.invariant)) {
-            Replay::Breaks { steps, violation: violation } => (steps == trace.len()
+            Replay::Breaks { steps, violation } => (steps == trace.len()
                 && self.kind.includes(&self.scenario, &violation)
                 && self.allowed.includes(&self.scenario, trace, &violation)
                 && self.is_realistic(&self.scenario, trace, &violation))
