@@ -119,7 +119,7 @@ fn best_schedule(
                 let path = paths.iter().map(|path| extended(path, node)).min().expect("a path");
                 let last = LastStep::at(node, panic.as_ref());
                 if let Some(found) = successor.failure(scenario, last, Some(&original.invariant)) {
-                    let path = (path.0, found.reason.clone() != original.reason.clone(), path.1);
+                    let path = (path.0, found.reason != original.reason, path.1);
                     best = best.into_iter().chain([path]).min();
                 } else if successor.panicked.is_none() && scenario.includes(&successor.world) {
                     let mut taken = taken.clone();

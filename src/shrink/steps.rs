@@ -14,7 +14,7 @@ pub(super) fn keep_causal_past(shrinker: &mut TraceShrinker<'_>) {
     let replayed = causal_steps(&scenario, &shrinker.failing);
     let nodes: Vec<String> = scenario.node_ids().map(|node| node.to_string()).collect();
     let causes = causes(&replayed);
-    let conflicts = conflicting_steps(&replayed, &nodes, &shrinker.violation.reason.clone());
+    let conflicts = conflicting_steps(&replayed, &nodes, &shrinker.violation.reason);
     let emitting = replayed.iter().filter(|step| step.emits);
     for roots in [conflicts, emitting.map(|step| step.number).collect()] {
         let past = causal_past(&causes, (1..=starts).chain(roots).chain([shrinker.failing.len()]));

@@ -400,7 +400,7 @@ fn add_known(finding: &mut FinishedFinding, known: &[Occurrences], scenario: &An
     for first in known.iter().filter_map(|known| known.first.clone()) {
         facts.properties.retain(|(name, _)| *name != first.invariant);
         if !matches!(finding.verdict, Verdict::Violated { .. }) {
-            let evidence = Evidence { violation: Some(first.clone()), ..Evidence::default() };
+            let evidence = Evidence { violation: Some(first), ..Evidence::default() };
             finding.verdict = evidence.verdict_in(scenario);
         }
     }

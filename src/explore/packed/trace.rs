@@ -116,7 +116,7 @@ impl Core<'_> {
 
     /// Records that a violation was found, but its trace cannot be rebuilt.
     fn record_untraceable(&mut self, violation: Violation) {
-        let (invariant, reason) = (&violation.invariant, violation.reason.clone());
+        let (invariant, reason) = (&violation.invariant, &violation.reason);
         self.trace_error.get_or_insert(format!(
             "`{invariant}` is violated ({reason}), but two states have the same fingerprint, and \
              the trace cannot be rebuilt; use wider fingerprints, or none"

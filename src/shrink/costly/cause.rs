@@ -174,7 +174,6 @@ impl Simulator {
                 + super::restart_cost(&scenario, &trace[initial_step_count(&trace)..]);
             let violation = outcome
                 .violation
-                .map(|found| found.clone())
                 .filter(|found| trace.len() <= max_len && target.includes(&scenario, found));
             let end = outcome.lasted;
             (cost, violation.map(|violation| Failure { origin, trace, violation, end }))

@@ -76,7 +76,7 @@ fn record(
 
 /// Describes a failure of real programs that could not be repeated.
 fn unrepeatable(run: u64, failed: &Violation, why: &str) -> Violation {
-    let (run, invariant, reason) = (RunId::of(run), &failed.invariant, failed.reason.clone());
+    let (run, invariant, reason) = (RunId::of(run), &failed.invariant, &failed.reason);
     nondeterministic(format!("{run} failed `{invariant}` ({reason}), but does not repeat: {why}"))
 }
 
@@ -112,7 +112,7 @@ fn record_and_confirm(runner: &Runner<'_>, entry: &Entry, failed: &Violation) ->
             (nondeterministic(format!("{name} {difference}")), Confirmation::Unconfirmed)
         }),
         None => {
-            let (invariant, reason) = (&failed.invariant, failed.reason.clone());
+            let (invariant, reason) = (&failed.invariant, &failed.reason);
             let reason =
                 format!("{name} broke `{invariant}` ({reason}), and not when it was made again");
             (nondeterministic(reason), Confirmation::Unconfirmed)
@@ -131,7 +131,7 @@ fn record_and_confirm(runner: &Runner<'_>, entry: &Entry, failed: &Violation) ->
     if scenario.runs_programs() {
         // A signed reason quotes the program's output, which must repeat too.
         let is_same = if failed.is_signed() {
-            failure.clone() == failed.clone()
+            failure == *failed
         } else {
             failure.invariant != DETERMINISTIC || failed.invariant == DETERMINISTIC
         };
@@ -172,7 +172,7 @@ fn confirm(
         };
     }
 
-    let summary = format!("broke `{}` ({})", found.invariant, found.reason.clone());
+    let summary = format!("broke `{}` ({})", found.invariant, found.reason);
     match replayed(&replay_scenario(scenario, found), trace, Some(&found.invariant)) {
         // A replay also checks the ticks that a run has skipped, so it may end earlier.
         Replay::Breaks { steps, violation: failure } => {

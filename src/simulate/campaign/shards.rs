@@ -74,7 +74,7 @@ pub(crate) fn append(
             if saved.is_panic()
                 && let (entry, Outcome { violation: Some(failure), .. }) =
                     runner.outcome_of(kept.run)
-                && failure.reason.clone() == saved.reason.clone()
+                && failure.reason == saved.reason
             {
                 kinds.refresh(index, entry, failure);
             }
