@@ -197,7 +197,7 @@ pub use protocol::transitions::small_set::SmallSet;
 pub use protocol::transitions::state_key::StateKey;
 pub use protocol::transitions::storage::StateStorage;
 pub use protocol::transitions::{Enabled, Transitions};
-pub use protocol::{ClientId, NodeId, Nothing, Outbox, Protocol, Saved, Summary, Terms};
+pub use protocol::{ClientId, Data, NodeId, Nothing, Outbox, Protocol, Saved, Summary, Terms};
 pub use scenario::budget::Faults;
 pub use scenario::failure::Violation;
 pub use scenario::invariant::{Goal, Invariant, InvariantKind, Observed};
