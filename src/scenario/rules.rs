@@ -202,7 +202,11 @@ impl<P: Protocol> Scenario<P> {
 
 impl<P: Protocol> Debug for TimerRule<P> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} {}", self.name, self.firing)
+        write!(f, "{} {}", self.name, self.firing)?;
+        match &self.of {
+            Timers::Exactly(timer) => write!(f, " ({timer:?})"),
+            Timers::Like(_) | Timers::Matching(_) => Ok(()),
+        }
     }
 }
 

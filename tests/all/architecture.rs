@@ -206,8 +206,10 @@ fn only_the_reader_of_format_1_parses_a_reason() {
         let calls = Vec::from_iter(calls.iter().map(String::as_str));
         assert_eq!(with_parts(&searching, &calls), [""; 0]);
 
-        // These guess which nodes and values a reason mentions, or look for a known violation's text.
+        // These guess which nodes, values and source lines a reason mentions, or look for a known
+        // violation's text.
         let exempt = [
+            ("src/scenario/failure/identity.rs", "split"),
             ("src/explain/compact/states.rs", "split"),
             ("src/system/causality.rs", "split"),
             ("src/scenario/audit.rs", "contains"),

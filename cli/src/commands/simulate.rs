@@ -10,7 +10,9 @@ use splitbrain::internal::memory::cores;
 use splitbrain::internal::write_whole;
 use splitbrain::report::{Facts, FailureReport, SimulateReport};
 use splitbrain::shrink::Effort;
-use splitbrain::simulate::{Campaign, PacedRuns, Plans, Preset, RunId, Sampler, Until};
+use splitbrain::simulate::{
+    Campaign, CampaignState, PacedRuns, Plans, Preset, RunId, Sampler, Until,
+};
 use splitbrain_summary::RunCounts;
 
 use super::{CheckOutput, file_name, shards, warnings};
@@ -113,7 +115,7 @@ pub(super) fn simulate_scenario(
         AnnouncedPlan::new(save_flags.save.as_ref(), name, programs.command(session.program))
     });
     let (mut result, file_error) =
-        run_campaign(session, model, &request, &campaign, effort, flags, &mut watcher)?;
+        run_campaign(session, model, &request, &mut campaign, effort, flags, &mut watcher)?;
     if let Some(system) = merged {
         result.0 = system.apply_to(result.0);
     }
@@ -218,12 +220,13 @@ fn print_plan(
 /// What [`AnyModel::simulate_with`] returns.
 type CampaignReport = (SimulateReport, PacedRuns, Facts);
 
-/// Runs a campaign. With `--campaign`, it resumes from that file and saves its progress there.
+/// Runs a campaign. With `--campaign`, it resumes from that file, whose results it puts in
+/// `campaign`, and saves its progress there.
 fn run_campaign(
     session: &Session<'_>,
     model: &dyn AnyModel,
     request: &Request,
-    campaign: &Campaign,
+    campaign: &mut Campaign,
     effort: Option<Effort>,
     flags: &CampaignFlags,
     watcher: &mut Watcher,
@@ -256,13 +259,13 @@ fn run_campaign(
         let report = model.simulate_with(request, campaign, sampler, effort, watcher)?;
         return Ok((report, watcher.take_campaign_file().and_then(|(_, error)| error)));
     };
-    let campaign = Campaign { from: Some(Box::new(results)), ..campaign.clone() };
+    campaign.from = Some(Box::new(results));
     watcher.run_for(flags.for_time, elapsed);
     let (campaign_file, reason) = match changes {
         Some(changes) => (campaign_file, changes),
         None => {
             watcher.save_to(campaign_file);
-            let report = model.simulate_with(request, &campaign, sampler, effort, watcher);
+            let report = model.simulate_with(request, campaign, sampler, effort, watcher);
             let (campaign_file, error) = watcher.take_campaign_file().expect("it keeps them");
             match report {
                 Err(Error::Scenario(reason)) => (campaign_file, reason),
@@ -271,7 +274,7 @@ fn run_campaign(
         }
     };
     // The campaign cannot resume, but its results so far can still be reported.
-    match model.report_saved(request, &campaign, &reason, effort, watcher) {
+    match model.report_saved(request, campaign, &reason, effort, watcher) {
         Err(Error::Scenario(reason)) => Err(campaign_file.invalid(&reason)),
         report => {
             let (report, paced, facts) = report?;
@@ -336,7 +339,11 @@ pub(super) fn save_and_format(
     let rerun = |run: u64| {
         let command = rerun_command(session, model, request, campaign, plan_file);
         let command = command.option("seed", report.seed).option("first-run", run_argument(run));
-        command.option("runs", 1).to_string()
+        let command = command.option("runs", 1);
+        match campaign.from.as_ref().filter(|saved| saved.revision != CampaignState::REVISION) {
+            Some(saved) => format!("{command} # with splitbrain {:?}", saved.release),
+            None => command.to_string(),
+        }
     };
     let commands = failures(&report).map(|found| rerun(print::simulate::shrunk_run(found)));
     let commands: Vec<String> = commands.collect();

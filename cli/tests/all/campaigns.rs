@@ -378,6 +378,8 @@ fn another_revision_shows_and_saves_the_stored_failures() {
         let shown = run_json(folder.path(), &format!("{command} --runs 40 --no-shrink --no-save"));
         assert_eq!((&shown["runs"], &shown["failure"]), (&found["runs"], &found["failure"]));
         assert!(shown["untested"].to_string().contains("splitbrain 7.8.9"), "{shown}");
+        let text = run(folder.path(), &format!("{command} --runs 40 --no-shrink --no-save")).1;
+        assert!(text.contains("--runs 1 # with splitbrain \"7.8.9\""), "{text}");
         let shrunk = run_json(folder.path(), &format!("{command} --runs 40 --save DIR/out"));
         let saved = shrunk["saved"].as_str().expect("a counterexample");
         assert_eq!(run(folder.path(), &format!("replay {saved}")).0, 1);

@@ -456,7 +456,7 @@ fn invalid_files_are_rejected_with_a_location() {
         ("a field too many", edited("\"nodes\"", "\"colour\": 1, \"nodes\"")),
         ("a missing field", edited("  \"nodes\": 3,\n", "")),
         ("another format", edited("splitbrain-counterexample", "trace")),
-        ("another version", edited("\"version\": 1", "\"version\": 7")),
+        ("another version", edited("\"version\": 2", "\"version\": 7")),
         ("another model", edited("\"model\": \"toy\"", "\"model\": \"x\"")),
         ("another scenario", edited("\"small\"", "\"tiny\"")),
         ("another bug", edited("\"always-grants\"", "\"grants\"")),

@@ -9,6 +9,7 @@ use crate::explain::change::{NodeChange, Part};
 use crate::explain::notation::{Notation, name_of};
 use crate::explain::rendered::{Ending, RenderedStep, Sent, StepKind};
 use crate::explain::step_words::list_receivers;
+use crate::scenario::InvariantKind;
 use crate::util::changes::{ARROW, Diff};
 use crate::util::columns::width;
 use crate::util::scan::{head, outermost, tokens};
@@ -219,7 +220,12 @@ impl<'a> Describer<'a> {
             effects.push(Effect { text: format!("emits {text}"), rank });
         }
         effects.extend(self.sends(step, shown, !effects.is_empty()));
-        if is_violating && step.panics {
+        // A guard may panic only because the step has violated an invariant.
+        let is_cause = matches!(
+            self.diagram.kind,
+            None | Some(InvariantKind::Converges | InvariantKind::Recovers)
+        );
+        if is_violating && step.panics && is_cause {
             effects.push(Effect { text: "panics".to_string(), rank: Rank::Essential });
         }
         if effects.is_empty()

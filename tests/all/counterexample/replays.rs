@@ -153,7 +153,7 @@ fn a_file_that_is_no_counterexample_is_refused_and_nothing_panics() {
         (r#""nodes": 2"#, r#""nodes": 0"#),
         (r#""nodes": 2"#, r#""nodes": 300"#),
         (r#""nodes": 2"#, r#""nodes": -1"#),
-        (r#""version": 1"#, r#""version": 2"#),
+        (r#""version": 2"#, r#""version": 3"#),
         ("splitbrain-counterexample", "another-format"),
         (r#""links": "unordered""#, r#""links": "wires""#),
         (r#""drop""#, r#""dorp""#),

@@ -41,7 +41,7 @@ fn a_file_reproduces_only_with_its_own_reason() {
 
 /// Replaces the `version` and the `reason` of the file in a folder.
 fn rewrite(folder: &tempfile::TempDir, version: u32, reason: &str) -> std::path::PathBuf {
-    let path = folder.path().join("bug.json");
+    let path = folder.path().join("found.json");
     let mut file: Value = serde_json::from_str(&read_text(&path)).unwrap();
     (file["version"], file["reason"]) = (version.into(), reason.into());
     file.as_object_mut().unwrap().remove("check");

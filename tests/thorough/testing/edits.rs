@@ -235,12 +235,13 @@ fn a_reworded_reason_is_refreshed_on_request() {
 fn a_panic_and_a_violation_are_not_refreshed_into_each_other() {
     let refresh = || {
         let folder = reordered();
-        edit(&folder, "a stale version is applied", "the invariant panicked: overflow");
+        let panic = r#""failure": {"text":"overflow","cause":{"panic":"check"}}, "found_by""#;
+        edit(&folder, r#""found_by""#, panic);
         assert_reproduces(&folder, &[updates(Code::AppliesAll, 2)]);
     };
     let Some((code, printed)) = in_child(&[("SPLITBRAIN_REFRESH", "1")], refresh) else { return };
     assert_ne!(code, Some(0), "{printed}");
-    line_with(&printed, "the invariant panicked: overflow");
+    line_with(&printed, "its check panicked: overflow");
 }
 
 #[test]

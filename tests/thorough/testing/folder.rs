@@ -167,7 +167,7 @@ fn a_merge_conflict_is_called_that() {
             &format!("<<<<<<< HEAD\n{reason}\n=======\n{reason}\n>>>>>>> topic"),
         );
         let message = panic_message(|| assert_reproduces(&folder, &scenarios()));
-        assert!(line_with(&message, "merge conflict").contains("file2.json, line 12"), "{message}");
+        assert!(line_with(&message, "merge conflict").contains("file2.json, line 10"), "{message}");
     });
 }
 
