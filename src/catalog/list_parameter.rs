@@ -5,7 +5,7 @@ use crate::catalog::digits;
 /// The notation of the empty list.
 const EMPTY: &str = "none";
 
-/// Declares that a parameter is an [encoded list](digits). It is not stable API.
+/// Declares that a parameter is an encoded list. It is not stable API.
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub struct ListParameter {

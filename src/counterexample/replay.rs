@@ -100,13 +100,15 @@ impl<P: Protocol> Counterexample<P> {
             return false;
         }
 
-        let pair = (&self.violation(), violation);
+        let recorded = self.violation();
+        // The reason of an old file may only look as if it had facts.
+        let is_literal =
+            violation.reads_as(&self.reason) && recorded.signature() == violation.signature();
         let is_bundled = self.is_of_bundled_model();
         self.has_same_words(violation)
-            || self
-                .recorded
-                .former_wording
-                .is_some_and(|it| it.may_become(pair, is_bundled, abbreviate))
+            || self.recorded.former_wording.is_some_and(|it| {
+                is_literal || it.may_become((&recorded, violation), is_bundled, abbreviate)
+            })
     }
 
     /// Returns whether this release would record `found` as the file has it.

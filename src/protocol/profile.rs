@@ -15,7 +15,7 @@ pub struct RuntimeProfile {
     /// Whether inputs are the requests of a workload. Otherwise they control the nodes, and neither
     /// timelines nor plans show them.
     pub has_workload: bool,
-    /// The nodes that are not clients, if the handlers take part in [`Pacing`](crate::engine::Pacing).
+    /// The nodes that are not clients, if the handlers take part in `Pacing`.
     pub servers: Option<Vec<NodeId>>,
     /// The number of paced runs after each timed run. By default, they get as many steps as it took.
     pub paced_runs: Option<u64>,

@@ -73,7 +73,7 @@ pub trait RuntimeHooks<P: Protocol> {
     }
 
     /// Returns the nodes that are not clients, if the handlers take part in
-    /// [`Pacing`](crate::engine::Pacing). Only then can a run have holds and stalls.
+    /// `Pacing`. Only then can a run have holds and stalls.
     fn paced_servers(&self) -> Option<Vec<NodeId>> {
         None
     }

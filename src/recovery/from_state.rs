@@ -56,7 +56,7 @@ impl SearchState {
             cases = ranked.into_iter().map(|(_, cuts)| cuts).collect();
         }
         let run = cases.iter().find_map(|cuts| recovery(cuts).failing_run(origin))?;
-        Some((run.failure(scenario, invariant.name), run))
+        Some((run.failure(invariant.name), run))
     }
 
     /// Returns the violation if a few sampled schedules show that there is one.
@@ -92,7 +92,7 @@ impl SearchState {
         };
         let cases = self.viable_cuts(scenario, invariant);
         let run = sample_failure(scenario, invariant, &cases, Origin::State(self), max)?;
-        Ok(run.map(|run| run.failure(scenario, invariant.name)))
+        Ok(run.map(|run| run.failure(invariant.name)))
     }
 
     /// Returns a sampled run that does not recover although the messages in flight are delivered.

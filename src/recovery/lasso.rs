@@ -119,7 +119,7 @@ impl FailingRun {
     }
 
     /// Returns the failure of `invariant` that this run shows.
-    pub(crate) fn failure(&self, scenario: &AnyScenario, invariant: &str) -> Violation {
+    pub(crate) fn failure(&self, invariant: &str) -> Violation {
         let ending = match self.loop_start {
             None => "a run ends".to_string(),
             Some(loop_start) => {
@@ -134,7 +134,7 @@ impl FailingRun {
             loss: if self.dropped > 0 { Loss::Messages(self.dropped) } else { Loss::None },
             ending: Some(ending),
             could_recover: self.can_recover && self.loop_start.is_some(),
-            replaces: self.replaces.as_ref().map(|run| run.failure(scenario, invariant)),
+            replaces: self.replaces.as_ref().map(|run| run.failure(invariant)),
         })
     }
 }

@@ -76,7 +76,7 @@ fn blame_wait(prepared: &PreparedScenario<'_>, failure: &Failure) -> Option<Stri
          if data may expire within {seconds}s, set longest_fault = \"{}s\" or less in [faults], and \
          otherwise settle = \"{seconds}s\" in [checks]",
         RunId::of(*run),
-        violation.describe(&prepared.scenario),
+        violation.describe(prepared.scenario),
         // This halves the wait.
         seconds.div_ceil(4)
     ))

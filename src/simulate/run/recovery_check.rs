@@ -298,7 +298,7 @@ impl Run<'_> {
                     );
                     self.outcome.recovery_undecided |= failure.is_err();
                     match failure {
-                        Ok(run) => run.map(|run| run.failure(scenario, invariant.name)),
+                        Ok(run) => run.map(|run| run.failure(invariant.name)),
                         Err(_) if self.checks.ends_if_undecided => {
                             Some(Violation::new(invariant.name, "it is undecided".to_string()))
                         }
