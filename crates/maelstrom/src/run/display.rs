@@ -40,7 +40,7 @@ impl Runner {
                 Event::Finished => {
                     check::check(&case, history)
                         .map(drop)
-                        .or_else(|found| Err(found.signed(&case.nodes)))?;
+                        .map_err(|found| found.signed(&case.nodes))?;
                 }
                 _ => {}
             }
