@@ -16,3 +16,9 @@ s/\.explore_within\(([^;]*)\);/.explore_using(\&splitbrain::explore::ExploreOpti
 
 # Upgrade: Replace `simulate_within(runs, seed, time)` with `simulate_using(&SimulationOptions::new(runs, seed).time(time))`.
 s/\.simulate_within\(([^;]*), ([^,;]*)\);/.simulate_using(\&splitbrain::testing::SimulationOptions::new(\1).time(\2));/g
+
+# Upgrade: Replace `explain::Kind` with `explain::StepKind`.
+s/(splitbrain::explain::\{)Kind,/\1StepKind as Kind,/g
+
+# Upgrade: `catalog::tables`, which only the bundled models need, is now `internal::tables`.
+s/(use splitbrain::catalog::\{[^}]*), tables,\n\};/\1,\n};\nuse splitbrain::internal::tables;/g
