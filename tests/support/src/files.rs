@@ -62,11 +62,3 @@ pub fn files_below(folder: &Path) -> Vec<PathBuf> {
 pub fn contents(folder: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
     files_below(folder).iter().map(|path| (path.clone(), fs::read(path).expect("a file"))).collect()
 }
-
-/// Returns a counterexample's JSON as an earlier release would have written it, with its `reason`.
-pub fn in_format_1(json: &str, reason: &str) -> String {
-    let mut file: serde_json::Map<_, _> = serde_json::from_str(json).expect("an object");
-    file.retain(|key, _| !["failure", "needs", "check", "input_seeds"].contains(&key.as_str()));
-    file.extend([("version".into(), 1.into()), ("reason".into(), reason.into())]);
-    serde_json::Value::Object(file).to_string()
-}

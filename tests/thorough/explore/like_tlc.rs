@@ -5,11 +5,11 @@ use std::hash::{Hash, Hasher};
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
 
+use crate::testing::ring::in_format_1;
 use splitbrain::explore::Limits;
 use splitbrain::testing::assert_reproduces;
 use splitbrain::{Enabled, Mapping, Protocol, Scenario, Transitions, Verdict, data};
 use test_support::engine::run_search;
-use test_support::files::in_format_1;
 use test_support::golden::{pin, pin_lines};
 
 use crate::testing::ring::{assert_contains, saved};

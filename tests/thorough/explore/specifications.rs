@@ -1,12 +1,12 @@
 //! What ports of TLA+ specifications need: many initial states, large searches and clear failures.
 
+use crate::testing::ring::in_format_1;
 use splitbrain::engine::{NoObserver, replay_all};
 use splitbrain::explore::{ExploreOptions, Limits, explore};
 use splitbrain::report::Note;
 use splitbrain::testing::{CheckOptions, assert_reproduces};
 use splitbrain::{Enabled, Scenario, Transitions, data};
 use test_support::engine::{run_search, violations};
-use test_support::files::in_format_1;
 use test_support::golden::{panic_message, pin};
 
 use crate::testing::ring::saved;

@@ -28,7 +28,7 @@ fn a_file_from_before_the_model_changed_its_inputs_replays_as_recorded() {
     let text = read_text(&path);
     let catalog = crate::catalog();
     for prefix in ["without further faults, not within 20s: ", ""] {
-        let older = test_support::files::in_format_1(&text, &format!("{prefix}nobody leads"));
+        let older = crate::testing::ring::in_format_1(&text, &format!("{prefix}nobody leads"));
         let model = catalog.model_of(&older, &path).expect("a model of the catalog");
         let replayed = model.replay(&older, &path, false).expect("a valid file").outcome;
         let is_as_recorded = matches!(replayed, ReplayOutcome::Breaks { as_recorded: true, .. });

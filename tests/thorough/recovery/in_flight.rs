@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::testing::ring::in_format_1;
 use splitbrain::counterexample::Counterexample;
 use splitbrain::engine::Replay;
 use splitbrain::explain::StepKind;
@@ -13,7 +14,6 @@ use splitbrain::{
     RecoveryConfig, Scenario, Terms, Units, Verdict, data,
 };
 use test_support::engine::{require, run_search};
-use test_support::files::in_format_1;
 use test_support::golden::{pin, pin_lines};
 
 use super::protocols::{Commit, FIRST, Party};
