@@ -319,31 +319,20 @@ impl CampaignFile {
                 let old: File<CampaignStateV1> = serde_json::from_str(text).map_err(malformed)?;
                 // The checksum is that of the old fields.
                 let is_damaged = old.is_damaged(&old.results)?;
-                let File {
-                    format,
-                    version,
-                    campaign,
-                    until,
-                    elapsed_millis,
-                    results,
-                    part,
-                    programs,
-                } = old;
-                let results = results.migrate(campaign["splitbrain"].as_str().unwrap_or("0.1"));
+                let results =
+                    old.results.migrate(old.campaign["splitbrain"].as_str().unwrap_or("0.1"));
                 self.migrated_runs.set(Some(results.runs));
-                (
-                    is_damaged,
-                    File {
-                        format,
-                        version,
-                        campaign,
-                        until,
-                        elapsed_millis,
-                        results,
-                        part,
-                        programs,
-                    },
-                )
+                let file = File {
+                    format: old.format,
+                    version: old.version,
+                    campaign: old.campaign,
+                    until: old.until,
+                    elapsed_millis: old.elapsed_millis,
+                    results,
+                    part: old.part,
+                    programs: old.programs,
+                };
+                (is_damaged, file)
             }
             Some(version) if version > VERSION => {
                 return Err(CliError(format!(

@@ -148,6 +148,15 @@ impl<C, P: Protocol> Fields<C, Step<P>> {
                     "it has the field `violation` of version 1, but its `version` is 2".into()
                 );
             }
+            // The reason of a migrated file may only have looked as if it named nodes.
+            VERSION if !self.migrated => {
+                let mut crashes = recorded.details.needs.excluded_crashes.iter();
+                if let Some(node) = crashes.find(|node| node.index() >= self.nodes) {
+                    return Err(format!(
+                        "`needs.crashes` names {node}, which is not in the cluster"
+                    ));
+                }
+            }
             VERSION => {}
             other => return Err(other_version(other.into())),
         }

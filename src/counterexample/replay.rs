@@ -49,7 +49,7 @@ impl<P: Protocol> Counterexample<P> {
     /// A stalled run has no steps, so its inputs are only the same while their strategy is.
     fn replay_run(&self, run: &Rerun, scenario: &AnyScenario) -> Replay {
         let replay = run.replay(scenario, &self.invariant);
-        let is_same = matches!(&replay, Replay::Breaks { steps, violation: failure } if self.is_as_recorded(*steps, failure));
+        let is_same = matches!(&replay, Replay::Breaks { steps, violation } if self.is_as_recorded(*steps, violation));
         let recorded = self.needs().inputs;
         if is_same || recorded.is_none() || recorded == scenario.inputs_digest(run.key().streams())
         {

@@ -58,9 +58,7 @@ pub(crate) fn minimize_switches(
     }
     let trace = [prefix, &steps].concat();
     match replayed(scenario, &trace, Some(&original.invariant)) {
-        Replay::Breaks { steps, violation: failure } if steps == trace.len() => {
-            Some((trace, failure))
-        }
+        Replay::Breaks { steps, violation } if steps == trace.len() => Some((trace, violation)),
         _ => None,
     }
 }

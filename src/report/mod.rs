@@ -300,7 +300,7 @@ pub struct FailureReport {
     pub seed: u64,
     /// Its fault plan, as a timeline.
     pub plan: String,
-    /// Its fault plan in TOML, for real programs, whose seed may not reproduce it.
+    /// Its fault plan in TOML. Only real programs have it, because a seed may not give their plan again.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub toml: Option<String>,
     /// The number of steps, or 0 if it is no longer known.

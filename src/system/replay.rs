@@ -99,8 +99,8 @@ pub(crate) fn replay_with(
         }
     };
     on_state(None, &state);
-    if let Some(failure) = state.failure(scenario, LastStep::start(&observations), invariant) {
-        return Replay::Breaks { steps: initial_steps, violation: failure };
+    if let Some(violation) = state.failure(scenario, LastStep::start(&observations), invariant) {
+        return Replay::Breaks { steps: initial_steps, violation };
     }
 
     let mut out = scenario.outbox();
@@ -121,21 +121,21 @@ pub(crate) fn replay_with(
             let panic = repeated.take(scenario, step, &mut out).panicked;
             let second = handler_result(&repeated, step, panic.as_ref(), &out);
             if first != second {
-                let failure = Violation::of_nondeterminism(step, &first.diff(&second));
-                return Replay::Breaks { steps: index + 1, violation: failure };
+                let violation = Violation::of_nondeterminism(step, &first.diff(&second));
+                return Replay::Breaks { steps: index + 1, violation };
             }
         }
 
         let last = LastStep::at(step.node, panic.as_ref());
-        if let Some(failure) = state.failure(scenario, last, invariant) {
-            return Replay::Breaks { steps: index + 1, violation: failure };
+        if let Some(violation) = state.failure(scenario, last, invariant) {
+            return Replay::Breaks { steps: index + 1, violation };
         }
     }
 
     // The trace may be a lasso. Otherwise faults stop at its end.
     let lasso = LivenessViolation::find(scenario, steps, invariant).map(|found| found.violation);
     match lasso.or_else(|| Some(state.recovery_violation(scenario, invariant)?.0)) {
-        Some(failure) => Replay::Breaks { steps: steps.len(), violation: failure },
+        Some(violation) => Replay::Breaks { steps: steps.len(), violation },
         None => Replay::RanToEnd,
     }
 }
@@ -148,8 +148,8 @@ pub(crate) fn find_two_views(
 ) -> Option<(Violation, usize)> {
     let invariant = scenario.document_invariant()?.name;
     match replayed(&rebuilding(Cow::Borrowed(scenario)), steps, Some(invariant)) {
-        Replay::Breaks { steps, violation: failure } if failure.has_two_views() => {
-            Some((failure, steps))
+        Replay::Breaks { steps, violation } if violation.has_two_views() => {
+            Some((violation, steps))
         }
         _ => None,
     }

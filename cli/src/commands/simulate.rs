@@ -10,9 +10,7 @@ use splitbrain::internal::memory::cores;
 use splitbrain::internal::write_whole;
 use splitbrain::report::{Facts, FailureReport, SimulateReport};
 use splitbrain::shrink::Effort;
-use splitbrain::simulate::{
-    Campaign, CampaignState, PacedRuns, Plans, Preset, RunId, Sampler, Until,
-};
+use splitbrain::simulate::{Campaign, PacedRuns, Plans, Preset, RunId, Sampler, Until};
 use splitbrain_summary::RunCounts;
 
 use super::{CheckOutput, file_name, shards, warnings};
@@ -340,7 +338,7 @@ pub(super) fn save_and_format(
         let command = rerun_command(session, model, request, campaign, plan_file);
         let command = command.option("seed", report.seed).option("first-run", run_argument(run));
         let command = command.option("runs", 1);
-        match campaign.from.as_ref().filter(|saved| saved.revision != CampaignState::REVISION) {
+        match campaign.from.as_ref().filter(|saved| saved.revision_conflict().is_some()) {
             Some(saved) => format!("{command} # with splitbrain {:?}", saved.release),
             None => command.to_string(),
         }

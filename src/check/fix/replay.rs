@@ -116,18 +116,18 @@ impl ReplayReport {
             }
         }
         let invariant = match &replay {
-            Replay::Breaks { violation: failure, .. } => &failure.invariant,
+            Replay::Breaks { violation, .. } => &violation.invariant,
             Replay::RanToEnd | Replay::WentAnotherWay(_) => &file.invariant,
         };
         let invariant = invariant.clone();
         let has_panicked =
-            matches!(&replay, Replay::Breaks { violation: failure, .. } if failure.is_panic());
+            matches!(&replay, Replay::Breaks { violation, .. } if violation.is_panic());
         let starts = initial_step_count(&file.steps);
         let outcome = match replay {
-            Replay::Breaks { steps, violation: failure } => ReplayOutcome::Breaks {
+            Replay::Breaks { steps, violation } => ReplayOutcome::Breaks {
                 after: steps.saturating_sub(starts),
-                as_recorded: file.is_as_recorded(steps, &failure),
-                reason: failure.describe(scenario),
+                as_recorded: file.is_as_recorded(steps, &violation),
+                reason: violation.describe(scenario),
             },
             Replay::RanToEnd => ReplayOutcome::RanToEnd,
             Replay::WentAnotherWay(divergence) => {

@@ -85,12 +85,14 @@ impl SimulationSetting {
 
 /// The budget of a default check, in ten-thousandths. One above the default counts as that.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
-#[serde(from = "f64", into = "f64")]
+#[serde(try_from = "f64", into = "f64")]
 pub(crate) struct CheckBudget(u16);
 
-impl From<f64> for CheckBudget {
-    fn from(factor: f64) -> CheckBudget {
-        CheckBudget::new(factor)
+impl TryFrom<f64> for CheckBudget {
+    type Error = &'static str;
+
+    fn try_from(factor: f64) -> Result<CheckBudget, Self::Error> {
+        (factor > 0.0).then(|| CheckBudget::new(factor)).ok_or("a budget is above 0")
     }
 }
 

@@ -175,9 +175,9 @@ fn confirm(
     let summary = format!("broke `{}` ({})", found.invariant, found.reason);
     match replayed(&replay_scenario(scenario, found), trace, Some(&found.invariant)) {
         // A replay also checks the ticks that a run has skipped, so it may end earlier.
-        Replay::Breaks { steps, violation: failure } => {
+        Replay::Breaks { steps, violation } => {
             trace.truncate(steps);
-            Ok((failure, Confirmation::Replays))
+            Ok((violation, Confirmation::Replays))
         }
         Replay::RanToEnd => Err(format!("{summary}, and its replay does not")),
         Replay::WentAnotherWay(divergence) => Err(format!(
@@ -197,9 +197,9 @@ fn find_handler(
 ) -> (Violation, Confirmation) {
     // This replay calls each handler twice.
     let difference = match replayed(&without_monitors(scenario), trace, Some(DETERMINISTIC)) {
-        Replay::Breaks { steps, violation: failure } if failure.invariant == DETERMINISTIC => {
+        Replay::Breaks { steps, violation } if violation.invariant == DETERMINISTIC => {
             trace.truncate(steps);
-            return (failure.noticed_by(noticed), Confirmation::Replays);
+            return (violation.noticed_by(noticed), Confirmation::Replays);
         }
         Replay::WentAnotherWay(divergence) => changed_message(&divergence),
         Replay::Breaks { .. } | Replay::RanToEnd => None,

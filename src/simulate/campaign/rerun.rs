@@ -134,8 +134,8 @@ impl Rerun {
         let (outcome, journal) = self.count(scenario, goal);
         let steps = journal.count as usize;
         let why = match outcome.violation {
-            Some(failure) if failure.invariant == goal => {
-                return Replay::Breaks { steps, violation: failure };
+            Some(violation) if violation.invariant == goal => {
+                return Replay::Breaks { steps, violation };
             }
             Some(other) => other.reason.clone(),
             None if outcome.cut_short => {

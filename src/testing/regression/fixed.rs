@@ -83,8 +83,8 @@ fn objection(saved: &SavedFile<'_>, kept: &KeptFile, judgement: Judgement) -> Ob
     let (KeptFile { file, restored }, declared) = (kept, saved.declared);
     let Judgement { replay, evidence, mut counterexample, advice, mut notes, .. } = judgement;
     let why = match (replay, evidence.verdict_in(declared)) {
-        (Replay::Breaks { steps, violation: failure }, Verdict::Violated { invariant, reason }) => {
-            counterexample = saved.finish(file.ending_at(steps, &failure), restored);
+        (Replay::Breaks { steps, violation }, Verdict::Violated { invariant, reason }) => {
+            counterexample = saved.finish(file.ending_at(steps, &violation), restored);
             format!("still violates `{invariant}` after step {}: {reason}", file.step_number(steps))
         }
         (_, Verdict::Violated { invariant, reason }) => {

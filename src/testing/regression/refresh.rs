@@ -25,7 +25,7 @@ pub(super) fn update_values(saved: &SavedFile<'_>, replay: &Replay) -> Result<()
     let old = read(path).map_err(|error| error.to_string())?;
     // A migrated file then needs no allowance for former wordings.
     let new = match replay {
-        Replay::Breaks { violation: failure, .. } if file.has_same_words(failure) => {
+        Replay::Breaks { violation, .. } if file.has_same_words(violation) => {
             file.without_former_wording()
         }
         _ => file.clone(),
@@ -53,11 +53,11 @@ pub(super) fn update_failure(
 ) -> Result<(), String> {
     let SavedFile { path, name, file, .. } = saved;
     let new = match replay {
-        Replay::Breaks { violation: failure, .. } if is_reworded(file, scenario, replay) => {
-            file.reworded(failure)
+        Replay::Breaks { violation, .. } if is_reworded(file, scenario, replay) => {
+            file.reworded(violation)
         }
-        Replay::Breaks { steps, violation: failure } => {
-            let found = saved.finish(file.ending_at(*steps, failure), scenario);
+        Replay::Breaks { steps, violation } => {
+            let found = saved.finish(file.ending_at(*steps, violation), scenario);
             of_same_kind(found.ok_or("its new failure is not confirmed")?.file, file, scenario)?
         }
         Replay::RanToEnd | Replay::WentAnotherWay(_) => {
@@ -68,7 +68,7 @@ pub(super) fn update_failure(
     // The next run of the test must accept it.
     let restored = &new.restore(saved.declared.clone());
     new.validate(restored, name).map_err(|error| error.to_string())?;
-    if !matches!(new.replayed(restored), Replay::Breaks { steps, violation: failure } if new.is_as_recorded(steps, &failure))
+    if !matches!(new.replayed(restored), Replay::Breaks { steps, violation } if new.is_as_recorded(steps, &violation))
     {
         return Err("its new failure does not repeat".to_string());
     }
@@ -87,10 +87,10 @@ pub(super) fn update_failure(
 
 /// Returns whether a replay violates the file's invariant at the recorded step.
 pub(super) fn is_reworded(file: &Counterexample, scenario: &AnyScenario, replay: &Replay) -> bool {
-    let Replay::Breaks { steps, violation: failure } = replay else { return false };
+    let Replay::Breaks { steps, violation } = replay else { return false };
     *steps == file.length()
-        && failure.invariant == file.invariant
-        && failure.is_panic() == file.failure(scenario).is_panic()
+        && violation.invariant == file.invariant
+        && violation.is_panic() == file.failure(scenario).is_panic()
 }
 
 /// Looks for a violation of the file's invariant, as the check of a fix does.

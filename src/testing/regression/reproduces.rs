@@ -23,7 +23,7 @@ fn objection(saved: &SavedFile<'_>, timer_type: &'static str) -> Option<Objectio
 
     let replay = file.replayed(scenario);
     let Some(change) = describe_change(saved, scenario, &replay) else {
-        if matches!(&replay, Replay::Breaks { violation: failure, .. } if failure.is_panic())
+        if matches!(&replay, Replay::Breaks { violation, .. } if violation.is_panic())
             && let Some(site) = file.panic_site(scenario)
         {
             eprintln!("{name}: {site}");
@@ -55,8 +55,8 @@ fn objection(saved: &SavedFile<'_>, timer_type: &'static str) -> Option<Objectio
         text += "\nnote: the file's configuration is outdated, and the scenario has supplied parts of it";
     }
     let failure = match replay {
-        Replay::Breaks { steps, violation: failure } => {
-            saved.finish(file.ending_at(steps, &failure), scenario)
+        Replay::Breaks { steps, violation } => {
+            saved.finish(file.ending_at(steps, &violation), scenario)
         }
         Replay::RanToEnd | Replay::WentAnotherWay(_) => None,
     };
@@ -71,15 +71,15 @@ fn describe_change(
 ) -> Option<String> {
     let if_fixed = "If the bug is fixed, use `assert_fixed`.";
     Some(match replay {
-        Replay::Breaks { steps, violation: failure } if file.is_as_recorded(*steps, failure) => {
+        Replay::Breaks { steps, violation } if file.is_as_recorded(*steps, violation) => {
             return None;
         }
         Replay::RanToEnd if file.breaks_nothing() => return None,
-        Replay::Breaks { steps, violation: failure } => format!(
+        Replay::Breaks { steps, violation } => format!(
             "violates `{}` after step {}: {}\nrecorded: after step {}: {}",
-            failure.invariant,
+            violation.invariant,
             file.step_number(*steps),
-            failure.describe(scenario),
+            violation.describe(scenario),
             file.steps_taken(),
             file.describe(scenario),
         ),

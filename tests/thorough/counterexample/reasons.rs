@@ -79,6 +79,23 @@ fn a_file_of_a_newer_release_says_so() {
 }
 
 #[test]
+fn a_file_with_impossible_facts_is_refused() {
+    let json = failing_with("lost").explore().assert_violates("safe").to_json();
+    let with = |field: &str| {
+        Counterexample::<Counter>::parse(&json.replacen('{', &format!("{{{field},"), 1), "file")
+    };
+    with(r#""check":{"budget":0.5},"needs":{"crashes":["n1"]}"#).expect("both are possible");
+    for (field, cause) in [
+        (r#""check":{"budget":0}"#, "a budget is above 0"),
+        (r#""check":{"budget":-1}"#, "a budget is above 0"),
+        (r#""needs":{"crashes":["n99"]}"#, "names n99"),
+    ] {
+        let error = with(field).expect_err(field).to_string();
+        assert!(error.contains(cause), "{error}");
+    }
+}
+
+#[test]
 fn a_known_line_is_no_part_of_another_line_in_a_reason() {
     let scenario = failing_with("task 2 at lib.rs:31: empty");
     for (known, matches) in

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use splitbrain::catalog::{AnyModel, Request, Scenarios};
 use splitbrain::engine::NoObserver;
 use splitbrain::explore::{Limits, Peers, explore};
-use splitbrain::settings::TimerBound;
+use splitbrain::settings::{TimerBound, TimerRule, Timers};
 use splitbrain::simulate::{Campaign, simulate};
 use splitbrain::{
     Enabled, Fairness, Goal, Invariant, InvariantResult, Mapping, Node, NodeId, Nodes, Nothing,
@@ -250,6 +250,32 @@ fn a_checkpoint_distinguishes_rules_that_hold_no_data() {
             assert_eq!(search(scenario, &limits).is_ok(), reader == writer);
         }
     }
+}
+
+#[test]
+fn a_checkpoint_distinguishes_the_timers_of_exact_rules() {
+    #[data(Saved)]
+    struct Idle;
+    impl Protocol for Idle {
+        type State = ();
+        type Message = Nothing;
+        type Timer = u8;
+        type Input = Nothing;
+        type Event = Nothing;
+
+        fn start(&self, _: &mut Outbox<Self>) {}
+        fn on_message(&self, (): &mut (), _: NodeId, _: Nothing, _: &mut Outbox<Self>) {}
+    }
+    let bounding = |timer| {
+        let mut scenario = Scenario::new("idle", Idle, 1);
+        let (name, of) = ("p".to_string(), Timers::Exactly(timer));
+        scenario.timers.push(TimerRule { name, of, firing: TimerBound::Times(1) });
+        scenario
+    };
+    let folder = tempfile::tempdir().expect("a folder");
+    let limits = Limits { checkpoint: Some(folder.path().into()), ..Limits::default() };
+    let resumes = [1, 2, 1].map(|timer| search(&bounding(timer), &limits).is_ok());
+    assert_eq!(resumes, [true, false, true]);
 }
 
 #[test]
