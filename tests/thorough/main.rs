@@ -16,6 +16,7 @@ mod scenario;
 mod shrink;
 mod simulate;
 mod testing;
+mod verdicts;
 
 use splitbrain_cli::inside::catalog;
 
