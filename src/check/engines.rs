@@ -104,6 +104,7 @@ impl Check {
 
     fn simulate(&mut self, runs: Runs, observer: &mut dyn Observer) -> Result<(), CheckError> {
         let is_proved = self.state.is_proved();
+        let has_stand_ins = self.state.has_stand_ins();
         let wants_runs = self.state.wants_runs();
         let unused = self.state.unused_work();
         let Some(sampling) = &mut self.state.sampling else { return Ok(()) };
@@ -111,8 +112,10 @@ impl Check {
         match runs {
             Runs::Requested { limit } => sampling.run_requested(observer, limit)?,
             Runs::First(quota) => sampling.sample_first(observer, quota)?,
-            Runs::OtherInputs(quota) if is_proved => sampling.sample(observer, quota),
-            Runs::OtherInputs(_) => {}
+            Runs::OtherValues(quota) if is_proved && has_stand_ins => {
+                sampling.sample(observer, quota)
+            }
+            Runs::OtherValues(_) => {}
             Runs::Minimum { quota, after_proof } => {
                 let quota = if is_proved { after_proof } else { quota };
                 sampling.sample_minimum(observer, quota, is_proved);

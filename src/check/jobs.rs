@@ -72,8 +72,8 @@ pub(super) enum Runs {
     Lap(Quota),
     /// Like a lap, plus the work that the searches have left unused.
     WithUnusedWork(Quota),
-    /// Like a lap, but even after a proof, which says nothing about other inputs of a strategy.
-    OtherInputs(Quota),
+    /// Like a lap, after a proof with stand-ins for the inputs of a strategy or for `Outbox::sample`.
+    OtherValues(Quota),
     /// Runs until the check has its minimum number.
     Minimum { quota: Quota, after_proof: Quota },
     /// The runs of [`CheckRequest::runs`]. With a `limit`, they count only if they end within it.
@@ -128,7 +128,7 @@ impl Schedule {
     pub(super) fn new(scenario: &AnyScenario, request: &CheckRequest) -> Schedule {
         let budget = Budget::new(Costs::of(scenario), request.budget);
         let (basis, mut rounds) = match request.engine {
-            None => (Basis::AllEngines, all_engines(scenario, request, budget)),
+            None => (Basis::AllEngines, all_engines(request, budget)),
             Some(Engine::Simulate) => (Basis::Simulation, declared_simulation(request, budget)),
             Some(_) => (Basis::Search, declared_search(request, budget)),
         };
@@ -137,7 +137,7 @@ impl Schedule {
             rounds.first_look.clear();
         }
 
-        let simulates = basis == Basis::Simulation || can_sample(scenario, request);
+        let simulates = basis == Basis::Simulation || request.simulates;
         Schedule { rounds, basis, budget, simulates }
     }
 
@@ -205,12 +205,6 @@ impl Budget {
     }
 }
 
-/// A simulated run starts in the initial state, which the properties of a scenario with a prefix
-/// need not allow for.
-fn can_sample(scenario: &AnyScenario, request: &CheckRequest) -> bool {
-    request.simulates && scenario.prefix.is_none()
-}
-
 /// Returns a search that gets all its `work` even if it seems endless.
 fn search(of: Properties, work: u64) -> Job {
     Job::Search { of, work, if_endless: work }
@@ -218,8 +212,8 @@ fn search(of: Properties, work: u64) -> Job {
 
 /// The jobs of [`Scenario::check`](crate::Scenario::check). It has no other scenario to wait for, so
 /// they are all in one round.
-fn all_engines(scenario: &AnyScenario, request: &CheckRequest, budget: Budget) -> Rounds {
-    let waits = can_sample(scenario, request) && budget.costs.search_starts_slowly;
+fn all_engines(request: &CheckRequest, budget: Budget) -> Rounds {
+    let waits = request.simulates && budget.costs.search_starts_slowly;
     let first_search = if waits { LEAD * budget.first_lap } else { 0 };
 
     // Reductions cost more than they save in a small scenario.
@@ -229,7 +223,7 @@ fn all_engines(scenario: &AnyScenario, request: &CheckRequest, budget: Budget) -
     jobs.push(Job::Simulate(Runs::Requested { limit: Some(budget.first_look()) }));
 
     // Work is counted in totals, so these laps do not repeat the work above.
-    let samples = can_sample(scenario, request) && request.campaign().is_none();
+    let samples = request.simulates && request.campaign().is_none();
     let enough_if_slow = samples.then_some(budget.work / MACHINE_DIVISOR);
     jobs.extend(shared_laps(budget, budget.work, first_search, enough_if_slow));
     jobs.extend([
@@ -237,8 +231,8 @@ fn all_engines(scenario: &AnyScenario, request: &CheckRequest, budget: Budget) -
         Job::StopSearch,
         Job::ChooseBounds,
     ]);
-    if scenario.has_random_inputs() && request.campaign().is_none() {
-        jobs.push(Job::Simulate(Runs::OtherInputs(budget.quota(budget.work))));
+    if request.campaign().is_none() {
+        jobs.push(Job::Simulate(Runs::OtherValues(budget.quota(budget.work))));
     }
     jobs.push(Job::EndRequiredWork);
 

@@ -16,7 +16,7 @@ use crate::observer::Observer;
 use crate::scenario::facts::{Facts, Note, PropertyStatus, UndecidedRun};
 use crate::scenario::failure::needs::SimulationSetting;
 use crate::scenario::verdict::{Evidence, Omission, Verdict};
-use crate::simulate::campaign::{sampled_properties, untested_progress};
+use crate::simulate::campaign::sampled_properties;
 use crate::simulate::{Campaign, Simulation};
 use crate::system::untyped::{AnyInvariant, AnyScenario, TimerUse};
 use crate::util::words::pluralize;
@@ -199,9 +199,7 @@ impl CheckState {
             return violation;
         }
 
-        let mut unchecked = self.unsearchable();
-        unchecked.extend(self.impossible_runs());
-        let mut result = self.joined_result(unchecked, observer);
+        let mut result = self.joined_result(self.unsearchable(), observer);
         if !result.evidence.omitted.is_empty() {
             result.searched.facts.notes.extend(self.gaps().map(Note::Other));
         }
@@ -272,15 +270,6 @@ impl CheckState {
             self.add_findings(&mut result.searched.facts, completeness, observer);
         }
         result
-    }
-
-    /// Returns an omission if the request asks for runs of a scenario that cannot be simulated.
-    fn impossible_runs(&self) -> Option<Omission> {
-        let campaign = self.request.campaign().filter(|_| self.sampling.is_none())?;
-        Some(Omission::Unchecked(format!(
-            "CheckOptions::runs asks for {}, but a simulated run cannot start after a prefix",
-            pluralize(campaign.runs, "run")
-        )))
     }
 
     /// Returns the note on a limit that has not changed the verdict.
@@ -359,8 +348,6 @@ impl CheckState {
             facts.notes.extend(sampling.shortfall(self.is_proved()));
             facts.notes.extend(sampling.excused_truncation());
             facts.notes.extend(sampling.unsampled_goals());
-        } else if self.request.simulates {
-            facts.notes.push(Note::Other("a scenario with a prefix is not simulated".to_string()));
         }
 
         let ended = self.searches().find(|search| search.has_ended && is_incomplete);
@@ -420,12 +407,6 @@ fn add_sampled_evidence(sampling: &Sampling, evidence: &mut Evidence, facts: &mu
     evidence.omitted.extend(omitted);
     if facts.undecided_runs.is_empty() {
         facts.undecided_runs.extend(sampling.undecided_run());
-    }
-
-    // No search makes up for runs that have not tested progress.
-    if sampling.requested_result().is_none() {
-        let untested = untested_progress(sampling.scenario());
-        evidence.unreached.extend(untested.filter(|what| sampling.unexercised().contains(what)));
     }
 
     // Requested runs must reach the goals by themselves.

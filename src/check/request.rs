@@ -38,8 +38,7 @@ pub struct CheckRequest {
     /// The number of runs of a simulation that must hold by itself. With `None`, runs are sampled
     /// within the budget.
     pub runs: Option<u64>,
-    /// Whether simulated clients repeat their scripts. With `None`, the scenario decides. Unless
-    /// `runs` is set, they then repeat only if it asks for that.
+    /// Whether simulated clients repeat their scripts. With `None`, the scenario decides.
     pub repeats: Option<bool>,
     /// Whether to include a model's large scenarios.
     pub deep: bool,
@@ -81,11 +80,9 @@ impl CheckRequest {
     /// Returns the value of `SimulationConfig::repeats` with which a scenario is simulated.
     pub(super) fn repeats_in(&self, scenario: &AnyScenario) -> Option<bool> {
         let config = &scenario.simulation;
-        // A progress goal may need requests after faults stop.
-        if self.runs.is_some() || config.progress.is_some() {
-            return self.repeats.or(config.repeats);
-        }
-        self.repeats.or(config.repeats).or(Some(false))
+        // Programs repeat their scripts by default only in a requested number of runs.
+        let is_once = scenario.runs_programs() && self.runs.is_none() && config.progress.is_none();
+        self.repeats.or(config.repeats).or(is_once.then_some(false))
     }
 
     /// Returns what the request says about simulation, for the counterexample of a search.

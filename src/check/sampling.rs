@@ -19,6 +19,7 @@ use crate::scenario::simulation::{DEFAULT_PHASE, DEFAULT_STEPS};
 use crate::scenario::verdict::Omission;
 use crate::scenario::{InvariantKind, Violation};
 use crate::simulate::campaign::open::{OpenCampaign, ROUNDS_PER_SEED, RoundSource};
+use crate::simulate::campaign::runner::check_prefix;
 use crate::simulate::campaign::{Extras, left_to_search, sampled_properties, simulate};
 use crate::simulate::plan::injectable::not_injected;
 use crate::simulate::run::recovery_check::checks_liveness;
@@ -147,6 +148,7 @@ impl Sampling {
             return Ok(());
         }
         self.scenario().validate().map_err(CheckError::InvalidScenario)?;
+        check_prefix(self.scenario()).map_err(CheckError::InvalidScenario)?;
         self.costs = Costs::of(self.scenario());
 
         let measure = || RoundSource::new(self.scenario(), self.seed, MAX_STEPS);
@@ -390,10 +392,7 @@ impl Sampling {
 
     pub(super) fn sends_scripts_once(&self) -> bool {
         let scenario = self.scenario();
-        !scenario.scripts.is_empty()
-            && !scenario.generates_requests()
-            && !scenario.repeats()
-            && !scenario.retries()
+        scenario.scripted_clients() > 0 && !scenario.repeats() && !scenario.retries()
     }
 
     /// Returns whether a run that checks this property has ended.

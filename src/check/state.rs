@@ -81,6 +81,12 @@ impl CheckState {
         self.main.is_complete() && self.unsearchable().is_empty()
     }
 
+    /// Returns whether the search has tried only some of the values that a simulated run may have.
+    pub(super) fn has_stand_ins(&self) -> bool {
+        self.scenario.has_random_inputs()
+            || self.main.result.iter().any(|result| result.searched.facts.has_samples)
+    }
+
     pub(super) fn has_sampled_all(&self) -> bool {
         self.sampling.as_ref().is_some_and(Sampling::has_sampled_all)
     }

@@ -18,7 +18,7 @@ use crate::scenario::failure::format1::{self, FormerWording};
 use crate::scenario::failure::needs::FindingCheck;
 use crate::scenario::failure::saved::{SavedFailure, SavedNeeds};
 use crate::shrink::Minimality;
-use crate::simulate::Rerun;
+use crate::simulate::{PlanRules, Rerun};
 use crate::system::untyped::recipes::Recipe;
 use crate::system::untyped::{AnyAct, AnyProtocol, AnyStep, Codec, SavedValue, Value, ValueRole};
 use crate::util::exact;
@@ -125,7 +125,7 @@ impl<C, P: Protocol> Fields<C, Step<P>> {
     /// # Errors
     /// It has a field of another format than its own, which would be ignored.
     fn into_counterexample(self, protocol: P) -> Result<Counterexample<P>, String> {
-        let mut reason = self.reason;
+        let (mut reason, mut run) = (self.reason, self.run);
         let mut recorded = Recorded {
             details: Details::from_saved(self.failure, self.needs),
             check: self.check,
@@ -141,6 +141,7 @@ impl<C, P: Protocol> Fields<C, Step<P>> {
                 let read = format1::read(&self.invariant, &reason, self.violation);
                 (reason, recorded.details, recorded.check) =
                     (read.reason, read.details, read.check);
+                run.iter_mut().for_each(|run| run.plan.rules = PlanRules::OF_FORMAT_1);
                 recorded.former_wording = (!read.is_quoted).then_some(FormerWording);
             }
             VERSION if self.violation.is_some() => {
@@ -176,7 +177,7 @@ impl<C, P: Protocol> Fields<C, Step<P>> {
             recorded,
             found_by: self.found_by,
             minimality: self.minimality,
-            run: self.run,
+            run,
             steps: self.steps,
         })
     }

@@ -136,10 +136,13 @@ impl<P: Protocol> Counterexample<P> {
         };
         let clients =
             scenario.scripts.iter().zip(0..).map(|(script, client)| (script, ClientId(client)));
-        let mut repeating = clients.filter(|(script, client)| sent(*client) > script.inputs.len());
+        let mut repeating = clients
+            .take(scenario.scripted_clients().into())
+            .filter(|(script, client)| sent(*client) > script.inputs.len());
         // The options of a check may have overridden the scenario.
         let may_repeat = scenario.repeats()
-            || matches!(self.found_by, FoundBy::Simulate { .. }) && !scenario.generates_requests();
+            || self.check().simulation.repeats() == Some(true)
+            || matches!(self.found_by, FoundBy::Simulate { .. });
         let (_, client) = repeating.next().filter(|_| may_repeat)?;
         let is_once = self.check().simulation.repeats() == Some(false);
         let setting = match (scenario.repeats() && !is_once, scenario.retries()) {
@@ -148,8 +151,8 @@ impl<P: Protocol> Counterexample<P> {
             (false, false) => "CheckOptions::repeats, or `repeats` in a plan",
         };
         Some(format!(
-            "{client} repeats its inputs, as clients do in simulation; if each input may be sent \
-             only once, turn that off ({setting})"
+            "{client} repeats its inputs; if each input may be sent only once, turn that off \
+             ({setting})"
         ))
     }
 }

@@ -22,8 +22,8 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
-use crate::protocol::{Embeds, Links, Protocol, Saved, Step};
-use crate::scenario::failure::needs::{FindingCheck, Needs};
+use crate::protocol::{Act, Embeds, Links, Protocol, Saved, Step};
+use crate::scenario::failure::needs::{FindingCheck, Needs, SimulationSetting};
 use crate::scenario::{Scenario, Violation};
 use crate::shrink::Minimality;
 use crate::simulate::{Rerun, RunId};
@@ -176,6 +176,25 @@ impl<P: Protocol> Counterexample<P> {
     /// Returns the check that has found it.
     pub(crate) fn check(&self) -> FindingCheck {
         self.recorded.check
+    }
+
+    /// Returns how to simulate `scenario` so that its clients send what those of the file have sent.
+    pub(crate) fn simulation_in(&self, scenario: &Scenario<P>) -> SimulationSetting {
+        let sent = |id: u8| {
+            let is_input =
+                |act: &Act<P>| matches!(act, Act::Input { client, .. } if client.0 == id);
+            self.steps.iter().filter(|step| is_input(&step.act)).count()
+        };
+        let mut scripts = (0..scenario.scripted_clients()).zip(&scenario.scripts);
+        // Simulations of earlier releases repeated scripts without a setting.
+        let has_repeats = matches!(self.found_by, FoundBy::Simulate { .. })
+            && scenario.simulation.repeats.is_none()
+            && !scenario.retries()
+            && scripts.any(|(id, script)| sent(id) > script.inputs.len());
+        match self.check().simulation {
+            SimulationSetting::AsDeclared if has_repeats => SimulationSetting::InputsRepeat,
+            recorded => recorded,
+        }
     }
 
     pub(crate) fn needs(&self) -> Needs {

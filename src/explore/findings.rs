@@ -577,6 +577,7 @@ fn report<'a, S: Search<'a>>(
         facts.notes.extend(recovered.has_longer_runs.then_some(Note::SlowerRecovery));
         facts.notes.extend(recovered.drifting.iter().map(|name| Note::ReliesOnDelays(name)));
     }
+    facts.has_samples |= findings.has_sampled && scenario.is_model();
     if findings.has_sampled
         && findings.found.is_empty()
         && scenario.protocol.leaves_out().is_none()

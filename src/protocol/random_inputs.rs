@@ -30,6 +30,8 @@ pub struct RandomInputs<I> {
     source: Source<I>,
     /// If there are none, an input goes to any node that accepts it.
     pub(crate) targets: Vec<NodeId>,
+    /// The id of the first client. Those before it follow the scripts of the scenario.
+    pub(crate) first_client: u8,
     pub(crate) clients: u8,
     pub(crate) per_client: u16,
 }
@@ -53,7 +55,7 @@ impl<I: Debug + 'static> RandomInputs<I> {
     }
 
     fn of(source: Source<I>) -> RandomInputs<I> {
-        RandomInputs { source, targets: Vec::new(), clients: 3, per_client: 16 }
+        RandomInputs { source, targets: Vec::new(), first_client: 0, clients: 3, per_client: 16 }
     }
 
     /// Sends each input to a random one of these nodes.
@@ -67,7 +69,8 @@ impl<I: Debug + 'static> RandomInputs<I> {
         RandomInputs { targets, ..self }
     }
 
-    /// Sets the most clients of a run. The default is 3.
+    /// Sets the most clients that the strategy adds to a run. The default is 3. They are numbered after
+    /// the clients of the scenario's scripts.
     ///
     /// # Panics
     /// If `max` is 0.
@@ -92,11 +95,21 @@ impl<I: Debug + 'static> RandomInputs<I> {
 
     /// Converts each input, for a protocol that wraps another.
     pub fn map<O: Debug + 'static>(self, convert: fn(I) -> O) -> RandomInputs<O> {
-        let RandomInputs { source, targets, clients, per_client } = self;
+        let RandomInputs { source, targets, first_client, clients, per_client } = self;
         let source: Source<O> = Box::new(move |client, number, runner| {
             Box::new(Converted { tree: source(client, number, runner), convert })
         });
-        RandomInputs { source, targets, clients, per_client }
+        RandomInputs { source, targets, first_client, clients, per_client }
+    }
+
+    /// Returns the strategy with its clients numbered from 0.
+    pub(crate) fn without_scripts(self) -> Self {
+        RandomInputs { first_client: 0, ..self }
+    }
+
+    /// Returns whether `client` takes its inputs from the strategy.
+    pub(crate) fn has_client(&self, client: ClientId) -> bool {
+        client.0 >= self.first_client
     }
 
     /// Returns the input that `seed` gives as a client's request `number`.

@@ -269,6 +269,7 @@ impl<P: Protocol> Scenario<P> {
             | Assumption::Byzantine(_)
             | Assumption::Declared(_)
             | Assumption::LostOnlyWhenDown
+            | Assumption::Prefix { .. }
             | Assumption::Constraint(_) => true,
             _ => false,
         });

@@ -118,8 +118,8 @@ impl<P: Protocol> Scenario<P> {
 impl<P: Protocol> Scenario<P> {
     /// Adds a client that sends these inputs in order, each to the given node or to any.
     ///
-    /// In exploration the client sends each input once. In simulation it starts again after the
-    /// last one, unless [`SimulationConfig::repeats`] is set to `false`.
+    /// The client sends each input once. In a simulation it starts again after the last one if
+    /// [`SimulationConfig::repeats`] says so.
     ///
     /// For an example, see the [cheat sheet](crate::guide::cheat_sheet).
     pub fn client(mut self, inputs: impl IntoIterator<Item = (To, P::Input)>) -> Self {
@@ -331,7 +331,7 @@ impl<P: Protocol> Scenario<P> {
         self
     }
 
-    /// Starts exploration in the state that `steps` lead to. `name` describes them in reports.
+    /// Starts searches and simulated runs in the state that `steps` lead to. `name` describes them in reports.
     pub fn after(mut self, name: &str, steps: Vec<Step<P>>) -> Self {
         self.prefix = Some((intern(name), steps));
         self

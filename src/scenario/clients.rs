@@ -113,7 +113,7 @@ impl<P: Protocol> Scenario<P> {
         if self.simulation.generates_requests() {
             return self.requests(client, number);
         }
-        if let Some(inputs) = self.random_inputs() {
+        if let Some(inputs) = self.random_inputs().filter(|it| it.has_client(client)) {
             let sample = |attempt| inputs.sample(SEARCH_STREAMS, client, number, attempt);
             return distinct((0..EXAMPLES).map(sample));
         }

@@ -27,6 +27,7 @@ impl<P: Protocol> Scenario<P> {
             names: Vec::new(),
             links: Links::Unordered,
             keeps_timer_delays: false,
+            has_sampled_scripts: false,
             timers: Vec::new(),
             timing_assumptions: Vec::new(),
             scripts: Vec::new(),

@@ -57,6 +57,8 @@ pub struct Facts {
     pub unreplayable_run: Option<UnreplayableRun>,
     /// The first occurrence in a search of each violation that the check has set aside.
     pub(crate) known: Vec<Violation>,
+    /// Whether the search of a model has taken 0 for a result of `Outbox::sample`.
+    pub(crate) has_samples: bool,
     /// The omissions of recovery that a limit or the observer has caused, and not an undecided run.
     pub(crate) stopped_recovery: Vec<Omission>,
 }

@@ -129,6 +129,8 @@ pub struct Scenario<P: Protocol> {
     pub links: Links,
     /// Set by [`Scenario::keep_timer_delays`].
     pub(crate) keeps_timer_delays: bool,
+    /// Whether `scripts` has inputs of the protocol's strategy, which only a search sends.
+    pub(crate) has_sampled_scripts: bool,
     /// Bounds on timeouts in exploration. A timer without a rule fires any number of times.
     pub timers: Vec<TimerRule<P>>,
     /// Timing assumptions; see [`Scenario::timers_wait_for`].

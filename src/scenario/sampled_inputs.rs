@@ -74,7 +74,7 @@ impl<I: std::fmt::Debug + 'static> RandomInputs<I> {
         number: u32,
         attempt: u32,
     ) -> SampledInput<I> {
-        let seed = input_seed(streams, client, number, attempt);
+        let seed = input_seed(streams, ClientId(client.0 - self.first_client), number, attempt);
         let input = self.tree(client, number, seed).current();
         SampledInput { client, seed, to: self.target(seed), input }
     }
@@ -83,19 +83,39 @@ impl<I: std::fmt::Debug + 'static> RandomInputs<I> {
 impl<P: Protocol> Scenario<P> {
     /// Returns the protocol's strategy, unless the settings of the simulation generate the requests.
     pub(crate) fn random_inputs(&self) -> Option<RandomInputs<P::Input>> {
-        self.protocol.random_inputs().filter(|_| !self.simulation.generates_requests())
+        let mut inputs =
+            self.protocol.random_inputs().filter(|_| !self.simulation.generates_requests())?;
+        let has_inputs = self.scripts.iter().any(|script| !script.inputs.is_empty());
+        if has_inputs && !self.has_sampled_scripts {
+            inputs.first_client = self.scripts.len() as u8;
+        }
+        Some(inputs)
     }
 
     pub(crate) fn has_random_inputs(&self) -> bool {
         self.random_inputs().is_some()
     }
 
-    /// Whether the clients of a simulation do not follow the scripts.
+    /// Whether a simulation has clients without a script.
     pub(crate) fn generates_requests(&self) -> bool {
         self.simulation.generates_requests() || self.has_random_inputs()
     }
 
-    /// Returns the most clients of a simulated run.
+    /// Whether it has no others.
+    pub(crate) fn generates_all_requests(&self) -> bool {
+        self.generates_requests() && self.scripted_clients() == 0
+    }
+
+    /// Returns the number of simulated clients that follow a script. They have the first ids.
+    pub(crate) fn scripted_clients(&self) -> u8 {
+        match self.random_inputs() {
+            Some(inputs) => inputs.first_client,
+            None if self.simulation.generates_requests() => 0,
+            None => self.scripts.len() as u8,
+        }
+    }
+
+    /// Returns the most clients of a plan: those without a script, if there are any.
     pub(crate) fn simulated_clients(&self) -> u8 {
         match self.random_inputs() {
             Some(inputs) => inputs.clients,
@@ -109,14 +129,14 @@ impl<P: Protocol> Scenario<P> {
         if self.scripts.iter().all(|script| script.inputs.is_empty())
             && let Some(inputs) = self.random_inputs()
         {
-            self.scripts = sampled_scripts(&inputs);
+            (self.scripts, self.has_sampled_scripts) = (sampled_scripts(&inputs), true);
         }
         self
     }
 
     /// Returns the scripts of a search, if they come from the strategy.
     pub(crate) fn scripts_from_strategy(&self) -> Option<Vec<ClientScript<P>>> {
-        let sampled = sampled_scripts(&self.random_inputs()?);
+        let sampled = sampled_scripts(&self.random_inputs().filter(|it| it.first_client == 0)?);
         let inputs = |scripts: &[ClientScript<P>]| {
             Vec::from_iter(scripts.iter().map(|script| script.inputs.clone()))
         };
@@ -132,7 +152,7 @@ impl<P: Protocol> Scenario<P> {
 
     /// Returns a hash of the inputs that the strategy gives a run, to notice when it has changed.
     pub(crate) fn inputs_digest(&self, streams: (u64, u64)) -> Option<u64> {
-        let inputs = self.random_inputs()?;
+        let inputs = self.random_inputs()?.without_scripts();
         let mut text = format!("{} {}", inputs.clients, inputs.per_client);
         for client in (0..inputs.clients).map(ClientId) {
             for number in 0..inputs.per_client.into() {

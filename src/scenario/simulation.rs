@@ -39,9 +39,10 @@ pub struct SimulationConfig<P: Protocol> {
     /// Generates the requests of clients. If `None`, they send the inputs given to
     /// [`Scenario::client`].
     pub request: Option<ClientRequest<P>>,
-    /// Whether a client starts again after its last input. If `None`, it does in
-    /// [`Scenario::simulate`], and [`Scenario::check`] has a rule of its own.
+    /// Whether a client starts again after its last input; see [`SimulationConfig::repeats()`].
     pub repeats: Option<bool>,
+    /// The longest latency after faults stop; see [`SimulationConfig::recovery_latency()`].
+    pub recovery_latency: Option<Span>,
     /// A random mix of operations, as an alternative to `request`.
     pub operations: Option<Operations<P>>,
     /// Matches events to requests; see [`SimulationConfig::answered()`].
@@ -68,6 +69,7 @@ impl<P: Protocol> Default for SimulationConfig<P> {
             clients: 3,
             request: None,
             repeats: None,
+            recovery_latency: None,
             operations: None,
             answered: None,
             progress: None,
@@ -133,12 +135,22 @@ impl<P: Protocol> SimulationConfig<P> {
         self
     }
 
-    /// Sets whether clients repeat the inputs given to [`Scenario::client`]. By default they do.
+    /// Sets whether simulated clients repeat the inputs given to [`Scenario::client`].
     ///
-    /// Pass `false` if each input may occur only once, for example because a monitor identifies
-    /// commands by their values.
+    /// By default they do so only if there is a [progress goal](Self::progress), which needs requests
+    /// after faults stop, and the protocol has no [`awaited_answers`](Protocol::awaited_answers).
     pub fn repeats(mut self, repeats: bool) -> Self {
         self.repeats = Some(repeats);
+        self
+    }
+
+    /// Sets the longest time that a message takes after faults stop, in a sampled run with a
+    /// [progress goal](Self::progress).
+    ///
+    /// By default, several round trips then fit in the shortest timeout of a model. Set this if your
+    /// protocol must also make progress on a slower network.
+    pub fn recovery_latency(mut self, longest: Span) -> Self {
+        self.recovery_latency = Some(longest);
         self
     }
 
@@ -162,8 +174,8 @@ impl<P: Protocol> SimulationConfig<P> {
     /// A goal on observations must be observed in the recovery phase. A goal on nodes must hold
     /// after a step of that phase, or at its end.
     ///
-    /// A run fails only if it is stuck, unless [`Goal::within`] or [`lasts`](Self::lasts) sets a
-    /// [deadline](crate::simulate#deadlines).
+    /// A run fails if it misses the deadline that [`Goal::within`] or [`lasts`](Self::lasts) sets, or
+    /// if it is stuck until the [default deadline](crate::simulate#deadlines).
     pub fn progress(mut self, goal: Goal<P>) -> Self {
         self.progress = Some(goal);
         self
@@ -424,8 +436,8 @@ impl<P: Protocol> Scenario<P> {
     /// Whether simulated clients repeat their scripts.
     pub(crate) fn repeats(&self) -> bool {
         let config = &self.simulation;
-        !self.generates_requests()
-            && !self.waits_without_retries()
-            && config.repeats.unwrap_or(true)
+        let needs_requests = config.progress.is_some() || self.runs_programs();
+        !self.generates_all_requests()
+            && config.repeats.unwrap_or(needs_requests && !self.waits_without_retries())
     }
 }

@@ -45,6 +45,7 @@ impl<P: Protocol> Scenario<P> {
             scripts: map_vec(&self.scripts, |script| ClientScript {
                 inputs: script.inputs.clone(),
             }),
+            has_sampled_scripts: self.has_sampled_scripts,
             input_guards: map_vec(&self.input_guards, |guard| guard.lifted(inner)),
             faults: self.faults,
             may_crash: self.may_crash,
@@ -112,6 +113,7 @@ fn lift_simulation<O: Embeds<P, Event = P::Event>, P: Protocol>(
         clients: config.clients,
         request: None,
         repeats: config.repeats,
+        recovery_latency: config.recovery_latency,
         operations: None,
         answered: config.answered,
         progress: config.progress.map(|goal| goal.seen_through()),

@@ -25,8 +25,8 @@ pub(super) struct Requests {
     pub(super) repeats: bool,
     /// How often clients that [wait](ClientRule::Waits) have given up in the original trace.
     give_ups: usize,
-    /// Whether they come from a strategy.
-    pub(super) are_random: bool,
+    /// The first client of the strategy, if there is one.
+    pub(super) first_random: Option<ClientId>,
     /// The most that each client takes from it.
     max_random: u32,
 }
@@ -48,10 +48,14 @@ impl Requests {
         let requests = Requests {
             repeats,
             give_ups: give_ups(scenario, trace).len(),
-            are_random: scenario.has_random_inputs(),
+            first_random: scenario.random_inputs().map(|inputs| ClientId(inputs.first_client)),
             max_random: max_random(scenario, trace),
         };
         requests.are_in_order(scenario, trace).then_some(requests)
+    }
+
+    fn is_random(self, client: ClientId) -> bool {
+        self.first_random.is_some_and(|first| client >= first)
     }
 
     /// Returns what a client may send as its request `number`. Of a strategy, that is only the counterpart
@@ -63,7 +67,7 @@ impl Requests {
         number: u32,
         replaced: &Value,
     ) -> Vec<(To, Value)> {
-        match self.are_random {
+        match self.is_random(client) {
             true if number >= self.max_random => Vec::new(),
             true => Vec::from_iter(scenario.renumbered(client, replaced, number)),
             false => scenario.client_inputs(client, number, self.repeats),
@@ -202,7 +206,7 @@ impl<'a> Clients<'a> {
         let request = match retried {
             Some((_, request)) => request,
             None if self.next_after(&step, client, input).is_some() => return Some(step),
-            None if self.requests.repeats && !self.scenario.generates_requests() => {
+            None if self.requests.repeats && !self.requests.is_random(client) => {
                 return None;
             }
             None => {
@@ -243,5 +247,9 @@ fn max_random(scenario: &AnyScenario, trace: &[AnyStep]) -> u32 {
         *count += u32::from(last.replace(input) != Some(input) || !scenario.retries());
     }
     let limit = u32::from(inputs.per_client);
-    if sent.values().any(|(count, _)| *count > limit) { u32::MAX } else { limit }
+    if sent.iter().any(|(client, (count, _))| inputs.has_client(*client) && *count > limit) {
+        u32::MAX
+    } else {
+        limit
+    }
 }

@@ -48,7 +48,9 @@ pub(super) fn without_samples(shrinker: &mut TraceShrinker<'_>) {
 /// stage adds a request, or gives one to another client.
 pub(super) fn with_first_requests(shrinker: &mut TraceShrinker<'_>) {
     let (scenario, steps) = (&shrinker.scenario, shrinker.failing.steps());
-    let Some(requests) = shrinker.allowed.requests.filter(|it| !it.are_random) else { return };
+    let Some(requests) = shrinker.allowed.requests.filter(|it| it.first_random.is_none()) else {
+        return;
+    };
     let mut bounded = within_budget_of(scenario, &shrinker.failing);
     let each = bounded.scripts.iter().map(|script| script.inputs.len() as u32).max().unwrap_or(1);
     let clients = scenario.simulated_clients();

@@ -31,12 +31,15 @@ pub struct Counts {
     pub spent_allowances: u64,
     /// Clock ticks after which nothing was checked.
     pub skipped_ticks: u64,
-    /// Runs that could not test the progress goal, because no request was left.
-    pub excused_runs: u64,
-    /// Requested runs of which that is true, as it is of the runs that follow them.
-    pub excused_rounds: u64,
-    /// Runs that were stuck, although the state of a node still changed.
-    pub changing_stalls: u64,
+    /// Runs that missed a progress goal on events, but had no request left.
+    #[serde(rename = "excused_runs")]
+    pub exhausted_runs: u64,
+    /// Runs that missed the default deadline of the progress goal, but were not stuck.
+    #[serde(rename = "changing_stalls")]
+    pub changing_runs: u64,
+    /// A count of campaigns up to revision 4, which decides nothing.
+    #[serde(skip_serializing)]
+    excused_rounds: u64,
     /// The longest fault phase.
     pub longest_fault_phase_micros: u64,
     /// The longest crash or pause of a program.
@@ -66,9 +69,9 @@ impl Counts {
             shortened_fault_phases,
             spent_allowances,
             skipped_ticks,
-            excused_runs,
-            excused_rounds,
-            changing_stalls,
+            exhausted_runs,
+            changing_runs,
+            excused_rounds: _,
             longest_fault_phase_micros,
             longest_outage_micros,
             longest_partition_micros,
@@ -85,10 +88,8 @@ impl Counts {
         self.shortened_fault_phases += shortened_fault_phases;
         self.spent_allowances += spent_allowances;
         self.skipped_ticks += skipped_ticks;
-        self.excused_runs += excused_runs;
-        self.excused_rounds += excused_rounds;
-        self.changing_stalls += changing_stalls;
-
+        self.exhausted_runs += exhausted_runs;
+        self.changing_runs += changing_runs;
         raise(&mut self.longest_fault_phase_micros, *longest_fault_phase_micros);
         raise(&mut self.longest_outage_micros, *longest_outage_micros);
         raise(&mut self.longest_partition_micros, *longest_partition_micros);
@@ -116,6 +117,30 @@ impl Counts {
             longest_outage_micros: self.longest_outage_micros,
             longest_partition_micros: self.longest_partition_micros,
         }
+    }
+
+    /// Returns whether a run has missed its progress goal without violating it.
+    pub(super) fn has_undecided_progress(&self) -> bool {
+        self.exhausted_runs + self.changing_runs > 0
+    }
+
+    /// Says why runs have left the progress goal undecided, and what would decide it.
+    pub(super) fn undecided_progress(&self) -> Option<String> {
+        let exhausted = (self.exhausted_runs > 0).then(|| {
+            format!(
+                "in {}, it was missed when the clients had no request left; to check that each \
+                 request is answered, use Invariant::responds, or else give the clients more",
+                pluralize(self.exhausted_runs, "run")
+            )
+        });
+        let changing = (self.changing_runs > 0).then(|| {
+            format!(
+                "in {}, it was missed until the default deadline, but the state still took new \
+                 values; set a deadline with Goal::within, and a run that misses it is a violation",
+                pluralize(self.changing_runs, "run")
+            )
+        });
+        exhausted.into_iter().chain(changing).reduce(|one, other| format!("{one}; {other}"))
     }
 
     /// Returns what the runs of programs were asked to do, and did not.

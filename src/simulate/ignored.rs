@@ -25,11 +25,12 @@ impl IgnoredBound {
         let scripts = |it: &AnyScenario| format!("{:?}", it.scripts);
         let runs = |it: &AnyScenario| {
             let faults = (it.simulated_faults(), it.permanent_crashes());
-            let scripts = (!it.generates_requests()).then(|| scripts(it));
+            let scripts = (!it.generates_all_requests()).then(|| scripts(it));
             let clocks = (it.clocks.of.clone(), it.clocks.apart, it.clocks.tick);
             let config = &it.simulation;
             let phases = (config.fault_phase, config.recovery_phase, config.steps, config.keeps);
-            (it.simulation_bounds(), faults, scripts, clocks, phases)
+            let latency = config.recovery_latency;
+            (it.simulation_bounds(), faults, (scripts, it.repeats()), clocks, phases, latency)
         };
         if one.protocol != other.protocol {
             return None;

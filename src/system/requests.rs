@@ -25,19 +25,28 @@ impl Unaccepted {
         }
     }
 
-    /// Returns what the runs of a simulation should accept. Of a strategy, that is the first requests of
-    /// any one client.
+    /// Returns what the runs of a simulation should accept. A strategy has one entry after those of the
+    /// scripts, for the first requests of any of its clients.
     pub(crate) fn of_simulation(scenario: &AnyScenario) -> Unaccepted {
         match scenario.random_inputs() {
-            Some(inputs) => Unaccepted(vec![expected_requests(&inputs)]),
+            Some(inputs) => {
+                let mut unaccepted = Unaccepted::all(scenario).of_scripts(scenario);
+                unaccepted.0.push(expected_requests(&inputs));
+                unaccepted
+            }
             None if scenario.simulation.generates_requests() => Unaccepted::default(),
             None => Unaccepted::all(scenario),
         }
     }
 
+    /// Returns what the runs of a simulation have left of the scripts that they follow.
+    pub(crate) fn of_scripts(&self, scenario: &AnyScenario) -> Unaccepted {
+        Unaccepted(self.0.iter().copied().take(scenario.scripted_clients().into()).collect())
+    }
+
     /// Records that a client of a strategy has had `count` requests accepted.
     pub(crate) fn accept_random(&mut self, inputs: &RandomInputs<Value>, count: usize) {
-        if let Some(left) = self.0.first_mut() {
+        if let Some(left) = self.0.get_mut(usize::from(inputs.first_client)) {
             *left = expected_requests(inputs).saturating_sub(count).min(*left);
         }
     }
@@ -48,10 +57,12 @@ impl Unaccepted {
         scenario: &AnyScenario,
         only: Option<&str>,
     ) -> Vec<String> {
-        let Some(inputs) = scenario.random_inputs() else { return self.unreached(scenario, only) };
-        let left = self.0.first().copied().unwrap_or(0);
+        let mut unreached = self.of_scripts(scenario).unreached(scenario, only);
+        let Some(inputs) = scenario.random_inputs() else { return unreached };
+        let left = self.0.get(usize::from(inputs.first_client)).copied().unwrap_or(0);
         if left == expected_requests(&inputs) {
-            return vec!["a random input that a node accepts".to_string()];
+            unreached.push("a random input that a node accepts".to_string());
+            return unreached;
         }
         let describe = |invariant: &AnyInvariant| {
             format!(
@@ -60,7 +71,9 @@ impl Unaccepted {
                 invariant.name
             )
         };
-        Vec::from_iter(checked_responses(scenario, only).next().filter(|_| left > 0).map(describe))
+        unreached
+            .extend(checked_responses(scenario, only).next().filter(|_| left > 0).map(describe));
+        unreached
     }
 
     /// Removes the requests that other runs have accepted.

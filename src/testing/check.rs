@@ -50,8 +50,7 @@ impl<P: Protocol> Scenario<P> {
     ///   search can still pass [`assert_no_violation`](Checked::assert_no_violation).
     ///
     /// Clients send each scripted input once, unless the [simulation settings](Scenario::simulation)
-    /// have retries, a progress goal, or `repeats(true)`; see
-    /// [`CheckOptions::repeats`]. A scenario with a [prefix](Scenario::after) is only searched.
+    /// have retries, a progress goal, or `repeats(true)`; see [`CheckOptions::repeats`].
     ///
     /// A pass also has [warnings](Checked::warnings) of what the scenario did not ask. The short
     /// checks for them add a few seconds to a proof.
@@ -146,17 +145,14 @@ impl CheckOptions {
     }
 
     /// Sets whether simulated clients repeat their scripts, whatever the scenario says.
-    ///
-    /// By default they do so only on request.
     pub fn repeats(mut self, repeats: bool) -> Self {
         self.request.repeats = Some(repeats);
         self
     }
 
     /// Makes the runs of [`Scenario::simulate`], as `splitbrain check --runs` does, instead of
-    /// sampling runs within the budget. Clients then repeat their scripts by default. The search
-    /// and these runs must each hold by themselves, and the runs are the check of a progress goal.
-    /// A scenario with a prefix cannot be simulated, so its check is then inconclusive.
+    /// sampling runs within the budget. The search and these runs must each hold by
+    /// themselves, and the runs are the check of a progress goal.
     ///
     /// # Panics
     /// If `runs` is 0.
@@ -168,7 +164,7 @@ impl CheckOptions {
     }
 
     /// Only searches, so that every counterexample is within the scenario's bounds. Use it if they
-    /// are assumptions of the protocol, such as "at most one disk is ever lost".
+    /// are assumptions of the protocol, such as "at most two messages are ever lost".
     pub fn no_simulation(mut self) -> Self {
         self.request.simulates = false;
         self
@@ -366,6 +362,7 @@ fn run_check(
         true => passed.warnings(timer_type, &request, observer),
         false => Warnings::default(),
     };
+    finding.take_violation(&warnings);
     let has_known = report.known.iter().any(|known| known.first.is_some());
     let pass = PassReport {
         summary: report.summary,

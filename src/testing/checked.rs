@@ -14,6 +14,7 @@ use crate::testing::coverage::describe_coverage;
 use crate::testing::engines::run_simulation;
 use crate::testing::failure::{Novelty, save_and_describe};
 use crate::testing::outcome::{Details, Outcome, Source};
+use crate::testing::pass::describe_warnings;
 use crate::testing::progress::{fail, print_captured, print_uncaptured};
 use crate::testing::warnings::describe_denial;
 use crate::testing::{CheckSize, Warning};
@@ -210,7 +211,7 @@ impl<P: Saved> Checked<P> {
     }
 
     /// Returns the warnings of a [`check`](Scenario::check) that passes: what its scenario did not ask.
-    /// They do not affect the verdict. The assertions print them even without `--nocapture`, and save
+    /// A [simulation](Scenario::simulate) can have `repeated-inputs`. They do not affect the verdict. The assertions print them even without `--nocapture`, and save
     /// their traces in `target/splitbrain/warnings`.
     ///
     /// [`CheckOptions::allow`](super::CheckOptions::allow) turns one off, and
@@ -218,7 +219,8 @@ impl<P: Saved> Checked<P> {
     pub fn warnings(&self) -> &[Warning] {
         match &self.source {
             Source::Check { pass, .. } => &pass.warnings.found,
-            Source::Exploration { .. } | Source::Simulation { .. } => &[],
+            Source::Simulation { warnings, .. } => &warnings.found,
+            Source::Exploration { .. } => &[],
         }
     }
 
@@ -310,6 +312,11 @@ impl<P: Saved> Checked<P> {
                 ));
             }
         }
+        if let Source::Simulation { warnings, .. } = &self.source
+            && !(warnings.found.is_empty() && warnings.unfinished.is_empty())
+        {
+            print_uncaptured(&format!("{name}: holds\n{}", describe_warnings(warnings, None)));
+        }
         if holds && !self.details.caveats.is_empty() {
             print_uncaptured(&format!("{name}: {}\n", self.details.caveats.join("; ")));
         }
@@ -317,7 +324,7 @@ impl<P: Saved> Checked<P> {
 
     /// Returns the violation of `invariant` that the simulation finds with fewer kinds of run.
     fn preempted_counterexample(&self, invariant: &str) -> Option<&Counterexample<P>> {
-        let Source::Simulation { preempted: Some(options) } = &self.source else { return None };
+        let Source::Simulation { preempted: Some(options), .. } = &self.source else { return None };
         let simulate = || {
             let repeated = run_simulation(&self.scenario.erased_saved(), options).ok()?;
             Some(Box::new(Checked::new(&self.scenario, repeated)))

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use crate::check::Warnings;
 use crate::counterexample::findings::{finish_search, finish_simulation};
 use crate::counterexample::finish::Given;
 use crate::explore::{Exploration, ExploreOptions};
@@ -75,8 +76,8 @@ impl<P: Protocol> Scenario<P> {
     /// same `seed` gives the same runs. Each is followed by short runs with frequent faults, which
     /// take about as many steps, and some by runs with long delays; see [`Sampler`].
     ///
-    /// Unlike exploration, simulation cannot prove that a bug is absent. Clients repeat their
-    /// inputs; see [`Scenario::client`].
+    /// Unlike exploration, simulation cannot prove that a bug is absent. If clients send their scripts
+    /// once, a pass is followed by a short check in which they repeat them; see [`Checked::warnings`].
     ///
     /// For an example, see [`Checked`](crate::testing::Checked#example).
     ///
@@ -204,11 +205,19 @@ pub(super) fn run_simulation(
     let mut simulated = simulate(scenario, &campaign, sampler, extras, &mut observer)
         .map_err(|reason| TestError::invalid(&scenario.name, reason))?;
     let given = Given { known, ..Given::new(scenario) };
-    let finding = from_simulation(given, options, &campaign, &mut simulated, &mut observer);
+    let mut finding = from_simulation(given, options, &campaign, &mut simulated, &mut observer);
+    let mut warnings = Warnings::default();
+    if finding.details.verdict_except_known.holds() {
+        let protocol = scenario.protocol.setting_aside(known);
+        let scenario = AnyScenario { protocol, ..scenario.clone() };
+        warnings = Warnings::of_simulation(&scenario, &campaign, &mut observer);
+    }
+    finding.take_violation(&warnings);
 
     let mut covered = CheckSize::default();
     covered.add_runs(&simulated);
-    let source = Source::Simulation { preempted: without_added_runs(options, &simulated) };
+    let source =
+        Source::Simulation { preempted: without_added_runs(options, &simulated), warnings };
     Ok(Outcome { finding, covered, source })
 }
 
@@ -246,7 +255,6 @@ pub(super) fn from_simulation(
         facts.notes = Vec::from_iter(stall_note(scenario, simulated).map(Note::Other));
         facts.notes.extend(pause_note(scenario, campaign, simulated).map(Note::Other));
         facts.notes.extend(guard_note(scenario, &verdict).map(Note::Other));
-        facts.notes.extend(simulated.fitted.changing_stall().filter(|_| file.run.is_some()));
         let shrunk = &file.failure(shrunk).with_cuts(shrunk);
         facts.notes.extend(drift_note(shrunk, &file.invariant, &file.steps));
         if simulated.failure.as_ref().is_some_and(|original| original.trace != file.steps) {

@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
+use crate::check::Warnings;
 use crate::counterexample::Counterexample;
 use crate::explore::coverage::Coverage;
-use crate::scenario::facts::Facts;
-use crate::scenario::verdict::Verdict;
+use crate::scenario::facts::{Facts, Note};
+use crate::scenario::verdict::{Evidence, Verdict};
 use crate::system::untyped::AnyScenario;
 use crate::testing::pass::PassReport;
 use crate::testing::{CheckSize, SimulationOptions};
@@ -24,6 +25,21 @@ pub(super) struct FinishedFinding {
     /// The first violation, and the scenario in which it replays.
     pub(super) counterexample: Option<(AnyScenario, Counterexample)>,
     pub(super) details: Details,
+}
+
+impl FinishedFinding {
+    /// Replaces a pass with the violation that a short check has found, if there is one.
+    pub(super) fn take_violation(&mut self, warnings: &Warnings) {
+        let Some((scenario, file)) = warnings.violation.as_deref() else { return };
+        let evidence = Evidence { violation: Some(file.failure(scenario)), ..Evidence::default() };
+        self.verdict = evidence.verdict_in(scenario);
+        self.counterexample = Some((scenario.clone(), file.clone()));
+        self.details.verdict_except_known = self.verdict.clone();
+        self.details.caveats.clear();
+        let note = Note::Other("found by one of the short checks that follow a pass".to_string());
+        let bounds = std::mem::take(&mut self.details.facts.bounds);
+        self.details.facts = Facts { bounds, notes: vec![note], ..Facts::default() };
+    }
 }
 
 /// What qualifies a verdict.
@@ -49,6 +65,7 @@ pub(super) enum Source {
     Simulation {
         /// If an added run ended the simulation, the options that repeat it without such runs.
         preempted: Option<SimulationOptions>,
+        warnings: Warnings,
     },
     Check {
         /// Whether the check is inconclusive only because no search of the whole scenario has ended.

@@ -34,16 +34,13 @@ impl PassReport {
     pub(super) fn result_and_warnings(&self, name: &str, holds: bool) -> String {
         let result = if holds { "holds" } else { "no violation found, but no complete proof" };
         let except = if self.has_known { ", apart from known violations" } else { "" };
-        let mut text = format!("{name}{except}: {result}\n");
-
-        let Warnings { found, unfinished, .. } = &self.warnings;
-        found.iter().for_each(|warning| add_warning(&mut text, warning));
-        if let Some(kind) = found.first().map(Warning::kind) {
-            let call = format!("check_using(&CheckOptions::new().allow(\"{kind}\"))");
-            add_row(&mut text, "help", &format!("to accept a warning: {call}"));
-        }
-        unfinished.iter().for_each(|sentence| add_row(&mut text, "note", sentence));
-        text
+        let help = self.warnings.found.first().map(|warning| {
+            format!(
+                "to accept a warning: check_using(&CheckOptions::new().allow(\"{}\"))",
+                warning.kind()
+            )
+        });
+        format!("{name}{except}: {result}\n{}", describe_warnings(&self.warnings, help))
     }
 
     /// Returns the other lines: what was covered and what was not, the assumptions, and advice.
@@ -84,6 +81,15 @@ impl PassReport {
         add_row(&mut text, "further", &self.further.join("\n"));
         text
     }
+}
+
+/// Returns the rows of the warnings, and saves the traces that they name.
+pub(super) fn describe_warnings(warnings: &Warnings, help: Option<String>) -> String {
+    let mut text = String::new();
+    warnings.found.iter().for_each(|warning| add_warning(&mut text, warning));
+    help.iter().for_each(|help| add_row(&mut text, "help", help));
+    warnings.unfinished.iter().for_each(|sentence| add_row(&mut text, "note", sentence));
+    text
 }
 
 fn add_warning(text: &mut String, warning: &Warning) {

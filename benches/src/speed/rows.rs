@@ -108,19 +108,14 @@ const LINKS: Latency = Latency::Constant(Span::micros(600));
 /// Returns a plan without faults or clients.
 fn fault_free(duration: Span, latency: Latency) -> Plan {
     Plan {
-        stormy: duration,
         latency,
-        network: None,
-        loss: 0,
-        duplication: 0,
         workload: Workload {
             clients: 0,
             think: Span::seconds(1),
             gives_up: 0,
             ..Workload::default()
         },
-        clocks: Vec::new(),
-        faults: Vec::new(),
+        ..Plan::fault_free(duration)
     }
 }
 

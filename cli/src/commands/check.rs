@@ -1,7 +1,7 @@
 //! `check`: checks every scenario of a model with its engine, or looks for one bug with both.
 
 mod totals;
-mod warnings;
+pub(super) mod warnings;
 
 use std::collections::BTreeMap;
 
@@ -13,7 +13,7 @@ use splitbrain_summary::{Overview, Summary};
 
 use super::simulate::CampaignRequest;
 use super::warnings::ignored_parameters;
-use super::{CheckOutput, explore, simulate, title};
+use super::{CheckOutput, explore, short_check, simulate, title};
 use crate::arguments::{Check, Invocation};
 use crate::print::{Page, Tone, undecided_runs};
 use crate::progress::{Stopwatch, Watcher, interrupted};
@@ -83,27 +83,40 @@ fn check_model(
         let report = check.take_turn(&mut watcher)?;
         printer.add_time(index, stopwatch.seconds());
         let Some(report) = report else { continue };
+        let mut violation = None;
         if flags.bug.is_none() {
-            totals.warnings.add(model, &selection, check.warnings(&mut watcher), &flags.saving);
+            let warnings = check.warnings(&mut watcher);
+            violation = warnings.violation(&watcher);
+            totals.warnings.add(model, &selection, warnings, &flags.saving);
         }
 
         let mut summary = Summary::of(&report).filter(|_| flags.bug.is_none() && !session.details);
         // Dropping the watcher clears its progress line, which must precede any output.
-        let output = match report {
-            ModelReport::Explored(report) => {
+        let output = match (violation, report) {
+            (Some(found), _) => {
+                drop(watcher);
+                summary = None;
+                short_check::save_and_format(session, model, &selection, &found, &flags.saving)?
+            }
+            (_, ModelReport::Explored(report)) => {
                 let report = explore::with_remedy(report, watcher.remedy(), session.json);
                 drop(watcher);
                 explore::save_and_format(session, model, &selection, &report, &flags.saving)?
             }
-            ModelReport::Simulated(result) => {
+            (_, ModelReport::Simulated(result)) => {
                 if let Some(summary) = &mut summary {
                     summary.warn(&ignored_parameters(model, &selection));
                 }
                 let campaign = request.campaign().expect("a simulated scenario has a campaign");
-                let asked = CampaignRequest { model, request: &selection, campaign: &campaign };
+                let asked = CampaignRequest {
+                    model,
+                    request: &selection,
+                    campaign: &campaign,
+                    warnings: Vec::new(),
+                };
                 simulate::save_and_format(session, asked, result, watcher, None, &flags.saving)?
             }
-            ModelReport::Unfinished(facts) => {
+            (_, ModelReport::Unfinished(facts)) => {
                 drop(watcher);
                 let advice = format_advice(session, model, &selection, &facts);
                 printer.print_advice(session, &advice)?;

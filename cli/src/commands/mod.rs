@@ -27,6 +27,7 @@ mod replay;
 #[cfg(feature = "programs")]
 pub(crate) mod run;
 mod shards;
+mod short_check;
 mod show;
 mod shrink;
 mod simulate;

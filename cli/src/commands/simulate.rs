@@ -6,6 +6,7 @@ use std::time::Duration;
 use serde_json::json;
 use splitbrain::Verdict;
 use splitbrain::catalog::{AnyModel, Engine, Error, Request};
+use splitbrain::internal::check::Warnings;
 use splitbrain::internal::memory::cores;
 use splitbrain::internal::write_whole;
 use splitbrain::report::{Facts, FailureReport, SimulateReport};
@@ -13,7 +14,8 @@ use splitbrain::shrink::Effort;
 use splitbrain::simulate::{Campaign, PacedRuns, Plans, Preset, RunId, Sampler, Until};
 use splitbrain_summary::RunCounts;
 
-use super::{CheckOutput, file_name, shards, warnings};
+use super::check::warnings::WarningList;
+use super::{CheckOutput, file_name, shards, short_check, warnings};
 use crate::announced::AnnouncedPlan;
 use crate::arguments::{CampaignFlags, Invocation, SaveFlags, Simulate, SimulationFlags};
 use crate::campaign_file::{CampaignFile, SavedCampaign};
@@ -118,12 +120,26 @@ pub(super) fn simulate_scenario(
         result.0 = system.apply_to(result.0);
     }
     let is_assumed = has_saved_runs && result.0.verdict.holds() && session.programs.is_none();
-    let asked = CampaignRequest { model, request: &request, campaign: &campaign };
+    let mut short = WarningList::default();
+    if result.0.verdict.holds() {
+        // A campaign with a budget of time has no number of runs.
+        let made = Campaign { runs: result.0.runs, from: None, ..campaign.clone() };
+        let found = Warnings::of_model_simulation(model, &request, &made, &mut watcher);
+        if let Some(found) = found.violation(&watcher) {
+            drop(watcher);
+            let output = short_check::save_and_format(session, model, &request, &found, save_flags);
+            return output?.print(session);
+        }
+        short.add(model, &request, found, save_flags);
+    }
+    let warnings = short.sentences();
+    let asked = CampaignRequest { model, request: &request, campaign: &campaign, warnings };
     let output = save_and_format(session, asked, result, watcher, Some(simulate), save_flags)?;
     if is_assumed {
         session.eprintln("note: the saved runs are assumed to be of the same code");
     }
-    CheckOutput { save_error: file_error.or(output.save_error), ..output }.print(session)
+    CheckOutput { save_error: file_error.or(output.save_error).or(short.save_error), ..output }
+        .print(session)
 }
 
 /// Warns before a simulation that cannot pass. Its runs may still find a violation.
@@ -286,12 +302,14 @@ pub(super) struct CampaignRequest<'a> {
     pub(super) model: &'a dyn AnyModel,
     pub(super) request: &'a Request,
     pub(super) campaign: &'a Campaign,
+    /// The warnings of its short check.
+    pub(super) warnings: Vec<String>,
 }
 
 /// Saves the counterexamples of a campaign, and formats its report. `flags` are those of `simulate`.
 pub(super) fn save_and_format(
     session: &mut Session<'_>,
-    CampaignRequest { model, request, campaign }: CampaignRequest<'_>,
+    CampaignRequest { model, request, campaign, warnings: short }: CampaignRequest<'_>,
     (mut report, paced, mut facts): CampaignReport,
     mut watcher: Watcher,
     flags: Option<&SimulationFlags>,
@@ -356,6 +374,7 @@ pub(super) fn save_and_format(
     let clocks = warnings::take_clamped_clocks(&mut facts);
     let clamped = clocks.iter().map(|clock| warnings::clamped_clock(model, request, clock));
     let mut warnings = Vec::from_iter(clamped.chain(warnings::ignored_parameters(model, request)));
+    warnings.extend(short);
     // Programs also look for tools that they can do without.
     if let Some(programs) = session.programs.filter(|_| !report.verdict.holds()) {
         warnings.extend(programs.path_advice());

@@ -420,12 +420,8 @@ impl FileCheck<'_> {
 
 /// Says that a proof leaves out other inputs of the scenario's strategy.
 fn inputs_note(scenario: &AnyScenario) -> Option<String> {
-    let others = match scenario.prefix {
-        Some(_) => "not tried, because no simulated run can start after the prefix",
-        None => "only sampled",
-    };
-    let note = format!("a search has a few inputs, and the others of the strategy are {others}");
-    scenario.has_random_inputs().then_some(note)
+    let note = "a search has a few inputs, and the others of the strategy are only sampled";
+    scenario.has_random_inputs().then(|| note.to_string())
 }
 
 impl Progress {

@@ -251,7 +251,7 @@ impl FixRequest<'_> {
             (FoundBy::Simulate { seed, .. }, _) => *seed,
             (_, Some(stall)) => stall.seed,
             // The fix may handle only the inputs of the file and of the search.
-            (_, None) if declared.has_random_inputs() && declared.prefix.is_none() => 1,
+            (_, None) if declared.has_random_inputs() => 1,
             (_, None) => return Vec::new(),
         };
         let request = CheckRequest {
@@ -259,7 +259,7 @@ impl FixRequest<'_> {
             only: Some(file.invariant.clone()),
             seed,
             runs: Some(self.effort.sample(file)),
-            repeats: file.check().simulation.repeats(),
+            repeats: file.simulation_in(declared).repeats(),
             ..CheckRequest::default()
         };
 
@@ -284,7 +284,7 @@ impl FixRequest<'_> {
         let simulates = self.engines == Engines::Both && simulation != SimulationSetting::Off;
         let has_runs =
             matches!(file.found_by, FoundBy::Simulate { .. }) || self.declared.has_random_inputs();
-        (simulates && !has_runs && self.declared.prefix.is_none()).then_some(Role::Warns)
+        (simulates && !has_runs).then_some(Role::Warns)
     }
 
     /// Returns the budget of the default check for a file.
@@ -304,7 +304,7 @@ impl FixRequest<'_> {
         let declared = self.declared;
         let file = |index: usize| &files[index].file;
         let repeats = CheckRequest::default().repeats_in(declared).unwrap_or(declared.repeats());
-        let setting_of = |index: usize| match file(index).check().simulation {
+        let setting_of = |index: usize| match file(index).simulation_in(declared) {
             SimulationSetting::AsDeclared if repeats => SimulationSetting::InputsRepeat,
             SimulationSetting::AsDeclared => SimulationSetting::InputsOnce,
             recorded => recorded,

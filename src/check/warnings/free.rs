@@ -125,7 +125,7 @@ fn duplicates(runner: &mut Runner<'_>) {
     let is_duplicate = |step: &&AnyStep| matches!(step.act, Act::Duplicate { .. });
     let needed = found.file.steps.iter().filter(is_duplicate).count();
     if needed <= usize::from(scenario.faults.duplicates) {
-        return runner.warn(outside::missed(found));
+        return runner.violate(found);
     }
     let times =
         if needed == 1 { "a message is".into() } else { pluralize(needed, "message") + " are" };

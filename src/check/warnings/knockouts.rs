@@ -129,7 +129,7 @@ fn check_knockout(
     budget: f64,
 ) -> Result<Outcome, String> {
     let request = check.request(budget);
-    if request.simulates && scenario.prefix.is_none() {
+    if request.simulates {
         scenario.simulation.repeats = request.repeats;
         let campaign = Campaign { threads: 1, ..Campaign::new(FIRST_RUNS, request.seed) };
         let turn = &mut Turn::new(&mut check.observer, FIRST_WORK, Ending::Interrupt);

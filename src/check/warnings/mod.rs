@@ -1,4 +1,5 @@
-//! The warnings of a pass: what the scenario did not ask. They never change a verdict.
+//! The warnings of a pass: what the scenario did not ask. A trace that needs nothing outside the
+//! scenario is no warning, but a violation.
 //!
 //! - `warning` has the public types, and their wording.
 //! - `free` derives warnings from what the check already knows.
@@ -12,16 +13,25 @@ mod short;
 mod survey;
 mod warning;
 
+use std::sync::Arc;
+
+use crate::catalog::{AnyModel, Engine, Request};
 use crate::check::CheckRequest;
 use crate::check::report::{Finding, Report};
+use crate::counterexample::Counterexample;
 use crate::observer::Observer;
+use crate::report::{CounterexampleReport, SystemReport};
 use crate::scenario::facts::Note;
+use crate::simulate::{Campaign, Plans};
 use crate::system::untyped::{AnyScenario, TimerUse};
 
 pub(crate) use free::checks_progress;
 use short::Runner;
 pub(crate) use short::isolated;
 pub use warning::{Warning, WarningKind};
+
+/// The number of runs of a simulation whose short check gets the work that it has in a default check.
+const RUNS_PER_BUDGET: u64 = 2_000;
 
 /// Which warnings to look for.
 #[derive(Clone, Debug, Default)]
@@ -45,6 +55,61 @@ pub struct Warnings {
     pub tried: Vec<String>,
     /// A sentence for each short check that a limit or a panic has ended.
     pub unfinished: Vec<String>,
+    /// A counterexample of the scenario itself, which replaces the pass and its warnings.
+    pub(crate) violation: Option<Arc<(AnyScenario, Counterexample)>>,
+}
+
+impl Warnings {
+    /// Returns the violation that a short check has found within the scenario, which then does not hold.
+    #[inline]
+    pub fn violation(
+        &self,
+        observer: &dyn Observer,
+    ) -> Option<(SystemReport, CounterexampleReport)> {
+        let (scenario, file) = self.violation.as_deref()?;
+        Some((SystemReport::of(scenario), CounterexampleReport::new(scenario, file, observer)))
+    }
+
+    /// Runs the short check of a simulation that holds: that for repeated inputs.
+    pub(crate) fn of_simulation(
+        scenario: &AnyScenario,
+        campaign: &Campaign,
+        observer: &mut dyn Observer,
+    ) -> Warnings {
+        // A plan or a preset says which runs the user wants.
+        if campaign.plans != Plans::Drawn || campaign.only.is_some() || scenario.repeats() {
+            return Warnings::default();
+        }
+        let request = CheckRequest {
+            engine: Some(Engine::Simulate),
+            budget: campaign.runs.clamp(1, RUNS_PER_BUDGET / 2) as f64 / RUNS_PER_BUDGET as f64,
+            threads: campaign.threads,
+            seed: campaign.seed,
+            ..CheckRequest::default()
+        };
+        let pass = Pass {
+            scenario: scenario.clone(),
+            timers: None,
+            is_proved: false,
+            is_simulation: true,
+            drifting: Vec::new(),
+        };
+        let mut runner = Runner::new(&pass, "", &request, observer);
+        outside::repeat_inputs(&mut runner);
+        runner.finish()
+    }
+
+    /// Runs the short check of a model's simulation that holds.
+    #[inline]
+    pub fn of_model_simulation(
+        model: &dyn AnyModel,
+        request: &Request,
+        campaign: &Campaign,
+        observer: &mut dyn Observer,
+    ) -> Warnings {
+        let of = |(scenario, _)| Warnings::of_simulation(&scenario, campaign, observer);
+        model.erased(request).map(of).unwrap_or_default()
+    }
 }
 
 /// A check that has passed.
@@ -55,6 +120,8 @@ pub(crate) struct Pass {
     timers: Option<TimerUse>,
     /// Whether the search has left nothing to the simulation, so that the check may have been quick.
     is_proved: bool,
+    /// Whether it is a simulation alone, which has no option to allow a warning.
+    is_simulation: bool,
     /// The invariants that hold only if timers keep their delays.
     drifting: Vec<&'static str>,
 }
@@ -74,6 +141,7 @@ impl Report {
             scenario: self.declared.clone(),
             timers: self.timers.clone(),
             is_proved: self.summary.is_proved,
+            is_simulation: false,
             drifting: notes.iter().filter_map(relies_on_delays).collect(),
         }
     }

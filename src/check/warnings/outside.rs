@@ -43,22 +43,12 @@ fn given(variant: &AnyScenario) -> Given<'_> {
     Given { known: variant.protocol.set_aside(), ..Given::new(variant) }
 }
 
-/// Returns the warning for a counterexample that needs nothing of what its short check has added.
-pub(super) fn missed(found: Finished) -> Warning {
-    let message = format!(
-        "a short check violates `{}` with only the scenario's own kinds of fault and inputs",
-        found.file.invariant
-    );
-    let advice = "the check has missed this run, or its bounds exclude it; read the trace";
-    Warning::new(WarningKind::MissedViolation, message, advice).with_trace(found)
-}
-
-fn repeat_inputs(runner: &mut Runner<'_>) {
+pub(super) fn repeat_inputs(runner: &mut Runner<'_>) {
     let scenario = &runner.pass.scenario;
     let is_once = runner.request.repeats.or(scenario.simulation.repeats) == Some(false);
     if is_once
         || scenario.waits_without_retries()
-        || scenario.generates_requests()
+        || scenario.generates_all_requests()
         || scenario.scripted_inputs().is_empty()
     {
         return;
@@ -77,18 +67,19 @@ fn repeat_inputs(runner: &mut Runner<'_>) {
             None if !simulated.repeats() => check.sample(given(&often), SAMPLE_REPEATS)?,
             found => found,
         };
-        Ok(found.map(needing_repeats))
+        Ok(found)
     });
+    let may_repeat = runner.request.simulates && simulated.repeats();
     match found {
-        Some(Some(found)) if follows_scripts(scenario, &found.file.steps) => {
-            runner.warn(missed(found))
+        Some(Some(found)) if may_repeat || follows_scripts(scenario, &found.file.steps) => {
+            runner.violate(found)
         }
         Some(Some(found)) => {
             let message =
                 format!("`{}` is violated if clients repeat their scripts", found.file.invariant);
-            let advice = "lengthen the scripts, or set CheckOptions::repeats(false) if each input occurs once";
-            runner
-                .warn(Warning::new(WarningKind::RepeatedInputs, message, advice).with_trace(found));
+            let advice = "set SimulationConfig::repeats(true) if they can, and repeats(false) if each input occurs once";
+            let warning = Warning::new(WarningKind::RepeatedInputs, message, advice);
+            runner.warn(warning.with_trace(needing_repeats(found)));
         }
         Some(None) => runner.tried("repeated scripts".to_string()),
         None => {}
@@ -146,10 +137,14 @@ fn crash_excluded_nodes(runner: &mut Runner<'_>) {
             None => check.sample(given, SAMPLE_CRASH)?,
             found => found,
         };
-        Ok(found.map(|found| excluded_crash(found, &crashing)))
+        Ok(found.map(|found| match found.file.needs().excluded_crashes.iter().next() {
+            Some(_) => Ok(excluded_crash(found, &crashing)),
+            None => Err(found),
+        }))
     });
     match found {
-        Some(Some(warning)) => runner.warn(warning),
+        Some(Some(Ok(warning))) => runner.warn(warning),
+        Some(Some(Err(found))) => runner.violate(found),
         Some(None) if !excluded.is_empty() => {
             runner.tried(format!("a crash of {}", name_nodes(scenario, &excluded, "or")));
         }
@@ -160,9 +155,6 @@ fn crash_excluded_nodes(runner: &mut Runner<'_>) {
 /// Returns the warning for a counterexample of the scenario in which excluded nodes are `crashing`.
 fn excluded_crash(found: Finished, crashing: &AnyScenario) -> Warning {
     let nodes = Vec::from_iter(found.file.needs().excluded_crashes.iter());
-    if nodes.is_empty() {
-        return missed(found);
-    }
     let is_restart = |step: &AnyStep| step.act == Act::Restart && nodes.contains(&step.node);
     let restarts =
         found.file.steps.iter().any(is_restart) || found.file.needs().later != LaterFaults::None;
@@ -219,18 +211,25 @@ fn look_for_stuck_inputs(runner: &mut Runner<'_>) {
     };
 
     let Some(input) = inputs.iter().find(|it| it.property_name() == found.file.invariant) else {
-        return runner.warn(missed(found));
+        return runner.violate(found);
     };
     let refusal = scenario.with_node_names(&scenario.refusal(*input));
-    let (message, advice) = match found.file.failure(&found.scenario).is_panic() {
-        true => (
-            format!("after faults stop, there is a panic while {refusal}"),
-            "the scenario's bounds may hide it; add Invariant::responds",
-        ),
-        false => (
-            format!("after faults stop, {refusal} forever"),
-            "a node may wait for an answer that never comes; add Invariant::responds, and a retry",
-        ),
+    let is_panic = found.file.failure(&found.scenario).is_panic();
+    let message = match is_panic {
+        true => format!("after faults stop, there is a panic while {refusal}"),
+        false => format!("after faults stop, {refusal} forever"),
+    };
+    let has_responds = scenario.invariants.iter().any(|invariant| invariant.responses.is_some());
+    let advice = match (is_panic, has_responds) {
+        (true, false) => "the scenario's bounds may hide it; add Invariant::responds",
+        (true, true) => "the scenario's bounds may hide it; read the trace, and widen them",
+        (false, false) => {
+            "a node may wait for an answer that never comes; add Invariant::responds, and a retry"
+        }
+        (false, true) => {
+            "a node may wait for an answer that never comes, and a refused request opens no \
+             obligation; add a retry"
+        }
     };
     runner.warn(Warning::new(WarningKind::StuckInput, message, advice).with_trace(found));
 }

@@ -1,6 +1,7 @@
 //! Runs short checks, so that neither a panic nor a limit in them reaches the verdict.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
 use std::time::Duration;
 
 use splitbrain_invariants::interrupt::Interrupt;
@@ -13,13 +14,14 @@ use crate::check::sampling::Sampling;
 use crate::check::turn::{Ending, Turn};
 use crate::check::warnings::{Pass, Warning, WarningKind, Warnings};
 use crate::check::{CheckRequest, check_scenario};
-use crate::counterexample::findings::{finish_search, finish_simulation};
+use crate::counterexample::Counterexample;
+use crate::counterexample::findings::{finish_file, finish_search, finish_simulation};
 use crate::counterexample::finish::{Finished, Given};
 use crate::observer::{LimitReached, Observer, Progress};
 use crate::protocol::node::try_user_code;
 use crate::protocol::panic_site::message_of;
 use crate::protocol::{Panic, watchdog};
-use crate::scenario::failure::needs::SimulationSetting;
+use crate::scenario::failure::needs::{CheckBudget, SimulationSetting};
 use crate::shrink::Effort;
 use crate::simulate::Sampler;
 use crate::system::untyped::AnyScenario;
@@ -70,6 +72,27 @@ impl<'a> Runner<'a> {
         }
     }
 
+    /// Reports a counterexample that needs nothing of what its short check has added, if the user's
+    /// scenario confirms it.
+    pub(super) fn violate(&mut self, Finished { file, .. }: Finished) {
+        let scenario = &self.pass.scenario.with_nodes(file.nodes);
+        let given = Given {
+            simulation: self.request.simulation_setting(),
+            default_check: self
+                .request
+                .engine
+                .is_none()
+                .then(|| CheckBudget::new(self.request.budget)),
+            known: scenario.protocol.set_aside(),
+            ..Given::new(scenario)
+        };
+        let minimality = file.minimality.clone();
+        if let Ok(Finished { scenario, file, .. }) = finish_file(file, given, None, self.observer) {
+            self.warnings.violation =
+                Some(Arc::new((scenario, Counterexample { minimality, ..file })));
+        }
+    }
+
     /// Records a short check that has found nothing, unless a limit has ended it.
     pub(super) fn tried(&mut self, subject: String) {
         if self.observer.reached_limit().is_none() {
@@ -84,10 +107,11 @@ impl<'a> Runner<'a> {
         kind: WarningKind,
         work: impl FnOnce(&mut ShortCheck<'_>) -> Result<T, String>,
     ) -> Option<T> {
-        if !self.wants(kind) {
+        if !self.wants(kind) || self.warnings.violation.is_some() {
             return None;
         }
         let setting = match self.request.engine {
+            _ if self.pass.is_simulation => "SimulationConfig::repeats(false)".to_string(),
             Some(_) => format!("--allow {kind}"),
             None => format!("CheckOptions::allow(\"{kind}\")"),
         };
@@ -115,6 +139,9 @@ impl<'a> Runner<'a> {
     }
 
     pub(super) fn finish(mut self) -> Warnings {
+        if self.warnings.violation.is_some() {
+            return Warnings { violation: self.warnings.violation, ..Warnings::default() };
+        }
         self.warnings.found.sort_by_key(Warning::kind);
         self.warnings
     }
@@ -206,7 +233,7 @@ impl ShortCheck<'_> {
         given: Given<'_>,
         share: Share,
     ) -> Result<Option<Finished>, String> {
-        if !self.request.simulates || given.scenario.prefix.is_some() {
+        if !self.request.simulates {
             return Ok(None);
         }
         let request = self.request(self.budget(share));

@@ -18,9 +18,6 @@ use crate::util::names::choose_among;
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 #[non_exhaustive]
 pub enum WarningKind {
-    /// `missed-violation`: a short check has found a violation that needs nothing outside the
-    /// scenario, and that the check itself has missed.
-    MissedViolation,
     /// `no-progress`: the scenario has requests, and nothing checks that they finish.
     NoProgress,
     /// `unset-timer`: a timer is cancelled, but no run has set it.
@@ -44,8 +41,7 @@ pub enum WarningKind {
     Drift,
 }
 
-const NAMES: [(WarningKind, &str); 10] = [
-    (WarningKind::MissedViolation, "missed-violation"),
+const NAMES: [(WarningKind, &str); 9] = [
     (WarningKind::NoProgress, "no-progress"),
     (WarningKind::UnsetTimer, "unset-timer"),
     (WarningKind::Duplicates, "duplicates"),

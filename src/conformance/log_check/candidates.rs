@@ -393,12 +393,15 @@ impl LogChecker<'_> {
     /// Returns the requests that the scenario's clients may send to the node next.
     fn client_inputs(&self, run: &Explanation, me: NodeId) -> Vec<ClientInput> {
         let scenario = self.scenario;
+        // The log says what real clients have sent, unless the scenario rules it out.
+        let may_repeat = scenario.simulation.repeats.unwrap_or(!scenario.waits_without_retries())
+            && !scenario.generates_all_requests();
         let mut inputs = Vec::new();
         for (client, &count) in run.request_counts.iter().enumerate() {
             let script = scenario.scripts.get(client).map_or(&[][..], |script| &script.inputs);
             let last = count.checked_sub(1).filter(|_| scenario.retries());
             for number in [Some(count), last].into_iter().flatten() {
-                let index = if scenario.repeats() && !script.is_empty() {
+                let index = if may_repeat && !script.is_empty() {
                     number as usize % script.len()
                 } else {
                     number as usize

@@ -158,7 +158,9 @@ pub(crate) fn describe_plan(scenario: &AnyScenario, plan: &Plan) -> String {
     if scenario.profile().has_timeline() && !scenario.profile().has_workload {
         workload.clients = 0;
     } else if !scenario.generates_requests() {
-        workload.clients = scenario.scripts.len() as u8;
+        workload.clients = scenario.scripted_clients();
+    } else if !plan.rules.skips_scripts {
+        workload.clients = workload.clients.saturating_add(scenario.scripted_clients());
     }
     if !scenario.retries() {
         (workload.gives_up, workload.waits) = (0, None);

@@ -41,7 +41,8 @@ pub(super) struct Request {
 
 impl Clients {
     pub(super) fn new(scenario: &AnyScenario) -> Clients {
-        let count = scenario.simulated_clients().into();
+        let first = scenario.random_inputs().map_or(0, |inputs| inputs.first_client);
+        let count = usize::from(first) + usize::from(scenario.simulated_clients());
         Clients { simulated: vec![Client::default(); count], follow_scripts: true }
     }
 
@@ -68,7 +69,7 @@ impl Clients {
         let waits = scenario.client_rule() != ClientRule::Continues;
         let first = client.number + u32::from(client.open.is_some());
         let found = (first..=first + if waits { MAX_GIVEN_UP } else { 0 }).find_map(|number| {
-            if let Some(inputs) = scenario.random_inputs() {
+            if let Some(inputs) = scenario.random_inputs().filter(|it| it.has_client(*id)) {
                 let to = if inputs.targets.is_empty() { To::Any } else { To::Node(step.node) };
                 return Some((number, (to, input.clone())));
             }
@@ -133,7 +134,8 @@ impl Clients {
 
 impl Client {
     fn at(scenario: &AnyScenario, id: ClientId, number: u32) -> Client {
-        Client { number: scenario.script_position(id, number, scenario.repeats()), open: None }
+        let repeats = scenario.repeats() && id.0 < scenario.scripted_clients();
+        Client { number: scenario.script_position(id, number, repeats), open: None }
     }
 }
 

@@ -79,9 +79,8 @@ fn changes(scenario: &AnyScenario, plan: &Plan, run: &WatchedRun) -> Vec<Change>
         Some(RunEnd::Finished) => plan.stormy,
         _ => run.times.last().copied().unwrap_or(Span::ZERO),
     };
-    let is_generated = scenario.generates_requests();
-    let has_clients =
-        if is_generated { plan.workload.clients > 0 } else { !scenario.scripts.is_empty() };
+    let has_clients = scenario.scripted_clients() > 0
+        || scenario.generates_requests() && plan.workload.clients > 0;
 
     let mut changes = Vec::new();
     let mut before = Conditions::default();

@@ -206,8 +206,8 @@ impl CampaignTotals {
         let idle = checked_monitors(scenario, &results.unmoved, campaign.only.as_deref());
         let was_quiescent = results.came_to_rest || !campaign.checks_quiescence(scenario);
         let mut notes = untested(scenario, &idle, was_quiescent);
-        if violation.is_none() && results.runs > 0 && !scenario.has_random_inputs() {
-            notes.extend(self.unaccepted.notes(scenario));
+        if violation.is_none() && results.runs > 0 {
+            notes.extend(self.unaccepted.of_scripts(scenario).notes(scenario));
         }
         let mut add_note = |text| notes.push(Note::Other(text));
         if let Some(why) = cut_off {

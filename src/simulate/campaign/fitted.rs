@@ -22,9 +22,6 @@ pub(crate) struct Fitted {
     /// The number of runs whose faults have stopped early for the budget of a check.
     spent_allowances: u64,
     has_skipped_ticks: bool,
-    /// The number of runs that had no request left for the progress goal.
-    excused_runs: u64,
-    has_changing_stall: bool,
     pub(crate) timers: TimerUse,
 }
 
@@ -40,8 +37,6 @@ impl Fitted {
             is_shortened: counts.shortened_fault_phases > 0,
             spent_allowances: counts.spent_allowances,
             has_skipped_ticks: counts.skipped_ticks > 0,
-            excused_runs: counts.excused_runs,
-            has_changing_stall: counts.changing_stalls > 0,
             timers,
         }
     }
@@ -55,8 +50,6 @@ impl Fitted {
         self.is_shortened |= other.is_shortened;
         self.spent_allowances += other.spent_allowances;
         self.has_skipped_ticks |= other.has_skipped_ticks;
-        self.excused_runs += other.excused_runs;
-        self.has_changing_stall |= other.has_changing_stall;
         self.timers.merge(&other.timers);
     }
 
@@ -102,25 +95,7 @@ impl Fitted {
         let unfired = Some(self.timers.unfired()).filter(|kinds| !kinds.is_empty());
         let note =
             if scenario.profile().is_service { Note::UnendedSleeps } else { Note::UnfiredTimers };
-        let excused =
-            scenario.simulation.progress.as_ref().filter(|_| self.excused_runs > 0).map(|goal| {
-                let runs = pluralize(self.excused_runs, "run");
-                Note::Other(format!(
-                    "`{}` was not tested in {runs}: no request was left",
-                    goal.name
-                ))
-            });
-        [shortened, self.skipped_ticks(), excused, unfired.map(note)]
-            .into_iter()
-            .flatten()
-            .collect()
-    }
-
-    /// Returns the note on a stuck run that may only be counting down.
-    pub(crate) fn changing_stall(&self) -> Option<Note> {
-        let note = "the state still changed when the run was given up; if that is a long countdown, \
-                    give the goal more time with Goal::within";
-        self.has_changing_stall.then(|| Note::Other(note.to_string()))
+        [shortened, self.skipped_ticks(), unfired.map(note)].into_iter().flatten().collect()
     }
 
     fn skipped_ticks(&self) -> Option<Note> {

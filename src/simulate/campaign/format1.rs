@@ -118,9 +118,9 @@ fn read_mark(state: &mut CampaignState, mark: String, (runs, total): (u64, u64))
         "(shortened fault phases)" => counts.shortened_fault_phases = total,
         "(spent allowances)" => counts.spent_allowances = total,
         "(skipped ticks)" => counts.skipped_ticks = total,
-        "(excused runs)" => counts.excused_runs = total,
-        "(excused rounds)" => counts.excused_rounds = total,
-        "(changing stalls)" => counts.changing_stalls = total,
+        "(excused runs)" => counts.exhausted_runs = total,
+        "(excused rounds)" => {}
+        "(changing stalls)" => counts.changing_runs = total,
         "(longest fault phase)" => counts.longest_fault_phase_micros = total,
         "(longest outage)" => counts.longest_outage_micros = total,
         "(longest partition)" => counts.longest_partition_micros = total,

@@ -333,11 +333,6 @@ impl Simulation {
         if self.failure.is_none() {
             self.untested.extend(to_strings(&self.fitted.untested(scenario)));
             self.notes.extend(self.fitted.notes(scenario));
-        } else if let (Some(violation), Some(goal)) =
-            (&self.evidence.violation, &scenario.simulation.progress)
-            && violation.invariant == goal.name
-        {
-            self.notes.extend(self.fitted.changing_stall());
         }
         if scenario.runs_programs() {
             self.confirm(&runner.prepared, interrupt);
@@ -354,10 +349,11 @@ impl Simulation {
 
     /// Adds the first run that left recovery undecided, and its advice.
     fn set_undecided(&mut self, sample: Option<UndecidedSample>) {
-        for omission in &mut self.evidence.omitted {
-            if let (Omission::Recovery { why, .. }, Some(sample)) = (omission, &sample) {
-                why.push_str(&sample.continuation.advice);
-            }
+        let is_recovery = |omission: &&mut Omission| matches!(omission, Omission::Recovery { .. });
+        // That of the progress goal comes first.
+        let last = self.evidence.omitted.iter_mut().rfind(is_recovery);
+        if let (Some(Omission::Recovery { why, .. }), Some(sample)) = (last, &sample) {
+            why.push_str(&sample.continuation.advice);
         }
         self.undecided = sample;
         self.verdict = self.evidence.verdict();
@@ -438,9 +434,6 @@ impl CampaignTotals {
         }
         let counts = &outcome.counts;
         results.counts.add_round(counts);
-        let ended = counts.known.values().sum::<u64>() + counts.excused_runs;
-        let is_excused = counts.excused_runs > 0 && ended >= round.runs.len() as u64;
-        results.counts.excused_rounds += u64::from(is_excused);
         self.unaccepted.intersect(unaccepted);
         results.measures.add(&outcome.measures);
         results.virtual_micros = (results.elapsed() + outcome.lasted).as_micros();
@@ -498,8 +491,6 @@ impl CampaignTotals {
         missing.extend(self.unaccepted.unreached_by_runs(scenario, only));
         if results.runs == 0 {
             missing.push("a single run".to_string());
-        } else if results.counts.excused_rounds == results.runs {
-            missing.extend(untested_progress(scenario).filter(|_| checks_progress));
         }
         let mut omitted: Vec<Omission> = stopped.map(Omission::Stopped).into_iter().collect();
         if results.cut_short > 0 {
@@ -525,6 +516,11 @@ impl CampaignTotals {
         {
             let goal = goal.name.to_string();
             omitted.push(Omission::ConstrainedRuns { runs: results.at_constraint, goal });
+        }
+        if let Some(goal) = &scenario.simulation.progress
+            && let Some(why) = results.counts.undecided_progress()
+        {
+            omitted.push(Omission::Recovery { invariant: goal.name.to_string(), why });
         }
         // Files of earlier releases do not count these runs as undecided.
         let unchecked =
@@ -573,12 +569,6 @@ pub(crate) fn sampled_properties(scenario: &AnyScenario) -> Vec<&'static str> {
     let (mut names, temporal) = (scenario.property_names(), scenario.temporal_names(None));
     names.retain(|name| !temporal.contains(name));
     names
-}
-
-/// Returns what a simulation has not reached if no request was left for its progress goal in any run.
-pub(crate) fn untested_progress(scenario: &AnyScenario) -> Option<String> {
-    let name = scenario.simulation.progress.as_ref()?.name;
-    Some(format!("a request after faults stop, which `{name}` needs; give the clients more"))
 }
 
 /// Returns the omissions of the temporal property `only`, or of all.

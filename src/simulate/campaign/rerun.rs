@@ -10,7 +10,7 @@ use crate::simulate::run::PreparedScenario;
 use crate::simulate::run::deadline::{Stall, TIMEOUT_FACTOR};
 use crate::simulate::run::outcome::Outcome;
 use crate::simulate::run::stalls::RunRules;
-use crate::simulate::{Latency, Plan, RunKey};
+use crate::simulate::{Latency, Plan, PlanRules, RunKey};
 use crate::system::Replay;
 use crate::system::replay::ReplayDivergence;
 use crate::system::untyped::AnyScenario;
@@ -55,7 +55,8 @@ impl StallKind {
     fn of(outcome: Outcome, goal: &str) -> StallKind {
         match outcome.violation {
             Some(found) if found.invariant == goal => StallKind::Stuck,
-            None if !outcome.cut_short && !outcome.at_constraint => StallKind::Slow,
+            None if outcome.counts.changing_runs > 0 => StallKind::Stuck,
+            None if has_progressed(&outcome) => StallKind::Slow,
             Some(_) | None => StallKind::Unknown,
         }
     }
@@ -70,6 +71,13 @@ impl StallKind {
             }
         }
     }
+}
+
+fn has_progressed(outcome: &Outcome) -> bool {
+    outcome.violation.is_none()
+        && !outcome.cut_short
+        && !outcome.at_constraint
+        && !outcome.counts.has_undecided_progress()
 }
 
 impl Rerun {
@@ -133,7 +141,19 @@ impl Rerun {
     pub(crate) fn replay(&self, scenario: &AnyScenario, goal: &str) -> Replay {
         let (outcome, journal) = self.count(scenario, goal);
         let steps = journal.count as usize;
+        let undecided = match self.plan.rules.strict_deadline && journal.count != self.steps {
+            // With other steps, the run may have used up its requests before faults stop.
+            true => {
+                let plan = self.plan_with_todays_deadline();
+                let today = PreparedScenario::new(scenario).run(&plan, self.key(), Some(goal));
+                today.counts.undecided_progress().filter(|_| today.counts.exhausted_runs > 0)
+            }
+            false => outcome.counts.undecided_progress(),
+        };
         let why = match outcome.violation {
+            _ if undecided.is_some() => {
+                format!("`{goal}` is undecided: {}", undecided.unwrap_or_default())
+            }
             Some(violation) if violation.invariant == goal => {
                 return Replay::Breaks { steps, violation };
             }
@@ -175,6 +195,11 @@ impl Rerun {
         self.is_as_saved(&self.count(&lossy, goal), goal)
     }
 
+    fn plan_with_todays_deadline(&self) -> Plan {
+        let rules = PlanRules { strict_deadline: false, ..self.plan.rules };
+        Plan { rules, ..self.plan.clone() }
+    }
+
     pub(crate) fn key(&self) -> RunKey {
         RunKey::decode(self.seed, self.run)
     }
@@ -204,7 +229,8 @@ impl Rerun {
         }
         let latency = Latency::Constant(Span::millis(1));
         let workload = simpler.workload.clone();
-        let fault_free = Plan { latency, workload, ..Plan::fault_free(simpler.stormy) };
+        let fault_free =
+            Plan { latency, workload, rules: simpler.rules, ..Plan::fault_free(simpler.stormy) };
         Rerun::failing(scenario, &fault_free, self.key(), goal).is_some()
     }
 
@@ -214,8 +240,7 @@ impl Rerun {
         if self.later != StallKind::Stuck || !RunRules::matter_to(scenario) {
             return false;
         }
-        let outcome = PreparedScenario::new(scenario).run(&self.plan, self.key(), Some(goal));
-        outcome.violation.is_none() && !outcome.cut_short && !outcome.at_constraint
+        has_progressed(&PreparedScenario::new(scenario).run(&self.plan, self.key(), Some(goal)))
     }
 
     /// Tries the plan with other random streams, and returns the first run that misses `goal`.
@@ -224,8 +249,9 @@ impl Rerun {
         scenario: &AnyScenario,
         goal: &str,
     ) -> Option<(Rerun, Violation)> {
+        let plan = self.plan_with_todays_deadline();
         self.similar_runs(Rerun::REPETITIONS)
-            .find_map(|run| Rerun::failing(scenario, &self.plan, run, goal))
+            .find_map(|run| Rerun::failing(scenario, &plan, run, goal))
     }
 
     /// Repeats the run, recording only the number of steps and the last one.
@@ -246,7 +272,8 @@ impl Rerun {
             prepared.run_recorded(&self.plan, self.key(), Some(goal), level)
         };
         let current = run(RunRules::CURRENT);
-        if self.is_as_saved(&current, goal) || !RunRules::matter_to(scenario) {
+        let is_of_format_1 = self.plan.rules.strict_deadline;
+        if !is_of_format_1 || self.is_as_saved(&current, goal) || !RunRules::matter_to(scenario) {
             return current;
         }
 

@@ -26,7 +26,9 @@ use crate::simulate::run::PreparedScenario;
 use crate::simulate::run::allowance::Allowance;
 use crate::simulate::run::outcome::{Outcome, RunResult};
 use crate::simulate::run::recovery_check::{UndecidedSample, checks_liveness};
+use crate::system::Replay;
 use crate::system::Unaccepted;
+use crate::system::replay::{prefix, replay};
 use crate::system::untyped::AnyScenario;
 use crate::system::untyped::numbered_cluster::{Listener, RecordLevel};
 
@@ -112,6 +114,7 @@ impl<'a> Runner<'a> {
         sampler: Sampler,
     ) -> Result<Runner<'a>, String> {
         scenario.validate()?;
+        check_prefix(scenario)?;
         campaign.only.as_deref().map_or(Ok(()), |only| scenario.require_property(only))?;
         let strategy = PlanStrategy::of(scenario).under(&campaign.plans, scenario)?;
         if sampler == Sampler::Paced && !campaign.plans.allow_pacing() {
@@ -394,6 +397,14 @@ impl<'a> Runner<'a> {
         }
         round.outcome.add_findings(outcome);
         round.unaccepted.intersect(&unaccepted);
+    }
+}
+
+/// Returns an error if a run cannot take the steps of the prefix. A violation among them fails the run.
+pub(crate) fn check_prefix(scenario: &AnyScenario) -> Result<(), String> {
+    match scenario.prefix.as_ref().map(|(_, steps)| replay(scenario, steps, None)) {
+        Some(Replay::WentAnotherWay(_)) => prefix(scenario).map(drop),
+        Some(Replay::RanToEnd | Replay::Breaks { .. }) | None => Ok(()),
     }
 }
 

@@ -96,10 +96,7 @@ impl CampaignTotals {
         };
         CampaignTotals {
             results,
-            unaccepted: match scenario.has_random_inputs() {
-                true => Unaccepted::of_simulation(scenario),
-                false => Unaccepted::all(scenario),
-            },
+            unaccepted: Unaccepted::of_simulation(scenario),
             timers: TimerUse::default(),
             digest: 0,
             first_digest: 0,

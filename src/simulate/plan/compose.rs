@@ -2,6 +2,7 @@
 
 use crate::protocol::{NodeId, Span, Units};
 use crate::simulate::plan::latency::Latency;
+use crate::simulate::plan::rules::PlanRules;
 use crate::simulate::plan::workload::Workload;
 use crate::simulate::plan::{Fault, Plan, TimedFault};
 use crate::util::lists::SharedSort;
@@ -37,6 +38,7 @@ impl Plan {
             workload: Workload::default(),
             clocks: Vec::new(),
             faults: Vec::new(),
+            rules: PlanRules::default(),
         }
     }
 

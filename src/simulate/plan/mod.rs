@@ -1,7 +1,8 @@
 //! The plan of a run: its network, clocks, workload and timed faults.
 //!
 //! - `table` lists the kinds of run, with the columns of `row`. `fitted` looks up the rows of a run, and
-//!   `sampled` is the result. `traits` is what a saved run still shows of its kind.
+//!   `sampled` is the result. `traits` is what a saved run still shows of its kind, and `rules` what its
+//!   plan states.
 //! - `strategy` samples and shrinks plans, `patterns` samples compound faults, `availability` keeps enough
 //!   nodes alive, and `preset` selects a campaign's plans. `pace` samples the faults of a paced run,
 //!   and `nemesis` those of a paced run of programs, which can also have holds and stalls.
@@ -35,6 +36,7 @@ pub(crate) mod pace;
 pub(crate) mod patterns;
 pub(crate) mod preset;
 pub(crate) mod row;
+pub(crate) mod rules;
 pub(crate) mod sampled;
 pub(crate) mod script;
 pub(crate) mod spans;
@@ -58,6 +60,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 use crate::protocol::cuts::Cuts;
 use crate::protocol::{NodeId, Span};
 use crate::simulate::plan::latency::Latency;
+use crate::simulate::plan::rules::PlanRules;
 use crate::simulate::plan::topology::Network;
 use crate::simulate::plan::workload::Workload;
 
@@ -88,6 +91,9 @@ pub struct Plan {
     pub clocks: Vec<ClockError>,
     /// The faults, in the order in which they begin.
     pub faults: Vec<TimedFault>,
+    /// The rules of a plan that was sampled, or saved by an earlier release.
+    #[serde(default, skip_serializing_if = "crate::util::is_default")]
+    pub rules: PlanRules,
 }
 
 /// The offset and drift of one node's clock.
@@ -449,6 +455,9 @@ impl fmt::Display for Plan {
             let duplication = percent(self.duplication);
             writeln!(f, "fault phase {}, latency {}", self.stormy, self.latency)?;
             writeln!(f, "loss {loss} %, duplication {duplication} %")?;
+        }
+        if self.rules.limits_latency {
+            writeln!(f, "after faults stop, the latency is limited")?;
         }
         // `{:#}` omits a workload without clients.
         if !f.alternate() || self.workload.clients > 0 {

@@ -38,16 +38,16 @@ impl Workload {
              think, gives_up and repeats";
             return Some(why.to_string());
         }
-        if scenario.generates_requests() && self.repeats {
+        if scenario.generates_all_requests() && self.repeats {
             let why = "the scenario's clients generate their requests, and have no script to \
              repeat; leave out repeats";
             return Some(why.to_string());
         }
         if scenario.waits_without_retries()
-            && (retries || self.waits.is_some() || self.repeats || self.gives_up > 0)
+            && (retries || self.waits.is_some() || self.gives_up > 0)
         {
             let why = "the protocol's clients wait for each answer and never retry; leave out \
-             waits, retries, gives_up and repeats";
+             waits, retries and gives_up";
             return Some(why.to_string());
         }
         if !scenario.awaits_answers() && (retries || self.waits.is_some()) {

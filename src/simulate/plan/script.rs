@@ -11,6 +11,7 @@ use crate::protocol::{Protocol, Span};
 use crate::scenario::Scenario;
 use crate::simulate::plan::json::Json;
 use crate::simulate::plan::latency::Latency;
+use crate::simulate::plan::rules::PlanRules;
 use crate::simulate::plan::topology::Network;
 use crate::simulate::plan::validate::{PlanError, PlanPart, max_clients};
 use crate::simulate::plan::workload::Workload;
@@ -37,6 +38,8 @@ struct Script {
     clocks: Vec<ClockError>,
     #[serde(default)]
     faults: Vec<Repeated>,
+    #[serde(default)]
+    rules: PlanRules,
 }
 
 /// A fault, once or several times.
@@ -174,10 +177,11 @@ impl ParsedPlan {
             workload,
             clocks,
             faults,
+            rules,
         } = script;
         let base = Plan::fault_free(fault_phase);
         let latency = latency.unwrap_or(base.latency.clone());
-        let plan = Plan { latency, loss, duplication, network, workload, clocks, ..base };
+        let plan = Plan { latency, loss, duplication, network, workload, clocks, rules, ..base };
         let has_clients = |all: serde_json::Value| all["workload"].get("clients").is_some();
         let sets_clients = serde_json::from_str(&json.text).is_ok_and(has_clients);
         let mut line = |part: &str| json.take_lines_of(part).pop();
@@ -288,6 +292,7 @@ impl Plan {
             workload,
             clocks,
             faults,
+            rules,
         } = self;
         let mut text = format!("stormy = \"{fault_phase}\"\nlatency = {}\n", inline(latency));
         text.push_str(&format!("loss = {loss}\nduplication = {duplication}\n"));
@@ -295,6 +300,9 @@ impl Plan {
             text.push_str(&format!("network = {}\n", inline(network)));
         }
         text.push_str(&format!("workload = {}\n", inline(workload)));
+        if *rules != PlanRules::default() {
+            text.push_str(&format!("rules = {}\n", inline(rules)));
+        }
         for ClockError { node, offset, drift } in clocks {
             let offset = inline(&Signed(*offset));
             text.push_str("\n[[clocks]]\n");

@@ -13,6 +13,7 @@ use crate::simulate::plan::nemesis::TIME_SCALE;
 use crate::simulate::plan::operations::WorkloadSpace;
 use crate::simulate::plan::pace::Timeout;
 use crate::simulate::plan::preset::{Plans, Preset};
+use crate::simulate::plan::rules::PlanRules;
 use crate::simulate::plan::time_scale::Scale;
 use crate::simulate::plan::workload::{Arrivals, Keys, Workload};
 use crate::simulate::plan::{ClockError, Fault, Plan, TimedFault};
@@ -78,6 +79,7 @@ pub struct PlanStrategy {
     pub(super) has_progress_goal: bool,
     pub(super) generates_requests: bool,
     pub(super) allows_long_delays: bool,
+    rules: PlanRules,
     /// The source of plans.
     pub(super) plans: Plans,
 }
@@ -109,6 +111,11 @@ impl PlanStrategy {
             generates_requests: config.generates_requests(),
             has_progress_goal: config.progress.is_some(),
             allows_long_delays: scenario.allows_long_delays(),
+            rules: PlanRules {
+                limits_latency: config.progress.is_some()
+                    && (scenario.is_model() || config.recovery_latency.is_some()),
+                ..PlanRules::default()
+            },
             plans: Plans::Drawn,
         }
     }
@@ -224,6 +231,7 @@ impl PlanStrategy {
             },
             clocks: if kinds.clocks { self.sample_clocks(stream) } else { Vec::new() },
             faults: Vec::new(),
+            rules: self.rules,
         };
         (plan, kinds)
     }

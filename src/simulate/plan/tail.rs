@@ -1,8 +1,7 @@
 //! Samples the plan of a tail run, and decides how many of them a campaign adds.
 //!
-//! Some bugs need one message to be overtaken by a whole exchange of others, in a system that
-//! repeated requests have not yet saturated. So a tail run has heavy-tailed latency, and sends each
-//! script once.
+//! Some bugs need one message to be overtaken by a whole exchange of others. So a tail run has
+//! heavy-tailed latency.
 
 use rand_chacha::ChaCha8Rng;
 
@@ -76,19 +75,14 @@ impl PlanStrategy {
         let median = self.tail_scale().of(pick(stream, &MEDIANS).ms());
         plan.latency = Latency::LogNormal { median, spread: SPREAD };
         plan.network = None;
-        // A progress goal may need requests after faults stop.
-        plan.workload.repeats &= self.has_progress_goal;
     }
 
     /// Returns the number of steps for the tail runs after run `timed`, which took `steps` together
     /// with its paced runs.
     pub(in crate::simulate) fn tail_budget(&self, timed: u64, steps: u64) -> u64 {
-        // Steps that repeat a script are no substitute for runs that send it once.
-        let has_other_workload = self.repeats && self.clients > 0 && !self.has_progress_goal;
         let missing = match timed {
             TOPPED_UP_RUNS.. => 0,
             _ if self.generates_requests || !TAIL_TOP_UP.includes(timed) => 0,
-            _ if has_other_workload => MIN_STEPS,
             _ => MIN_STEPS.saturating_sub(steps),
         };
         let share = if TAIL.includes(timed) { steps / 2 } else { 0 };

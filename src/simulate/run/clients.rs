@@ -50,12 +50,12 @@ impl Clients {
         let scenario = prepared.scenario;
         let config = &scenario.simulation;
         let sessions = Sessions::new(config, plan, key.streams());
-        let random = RandomClients::new(scenario, plan.workload.clients, key.streams());
-        let is_generated = config.generates_requests() || random.is_some();
-        let count = match &sessions {
-            Some(sessions) => sessions.client_count(),
-            None if is_generated => usize::from(plan.workload.clients),
-            None => scenario.scripts.len(),
+        let random = RandomClients::new(scenario, plan, key.streams());
+        let count = match (&sessions, &random) {
+            (Some(sessions), _) => sessions.client_count(),
+            (_, Some(random)) => random.client_count(),
+            _ if config.generates_requests() => usize::from(plan.workload.clients),
+            _ => scenario.scripts.len(),
         };
         Clients {
             rule: scenario.client_rule(),
@@ -114,8 +114,7 @@ impl Run<'_> {
     pub(super) fn resume_client(&mut self, client: ClientId, position: ClientPosition) {
         let ClientPosition { request, is_open } = position;
         let cursor = &mut self.clients.cursors[usize::from(client.0)];
-        if let Some(random) = &mut self.clients.random {
-            random.use_all_inputs(client);
+        if self.clients.random.as_ref().is_some_and(|it| it.inputs.has_client(client)) {
             // A retry would be another input, so the client gives the open request up.
             if is_open && self.clients.rule == ClientRule::Retries {
                 cursor.request = request + 1;
@@ -225,13 +224,17 @@ impl Run<'_> {
                 self.think(client);
             }
             if !self.output.outside_constraint {
-                let (Clients { unaccepted, random, .. }, count) =
-                    (&mut self.clients, request as usize + 1);
-                match random {
-                    Some(random) => unaccepted.accept_random(&random.inputs, count),
-                    None => unaccepted.accept(self.scenario, client.0.into(), count),
-                }
+                self.count_accepted(client, request + 1);
             }
+        }
+    }
+
+    /// Records that nodes have accepted the first `count` requests of a client.
+    pub(super) fn count_accepted(&mut self, client: ClientId, count: u32) {
+        let (Clients { unaccepted, random, .. }, count) = (&mut self.clients, count as usize);
+        match random.as_ref().filter(|it| it.inputs.has_client(client)) {
+            Some(random) => unaccepted.accept_random(&random.inputs, count),
+            None => unaccepted.accept(self.scenario, client.0.into(), count),
         }
     }
 
@@ -248,7 +251,7 @@ impl Run<'_> {
 
     /// Lists the nodes that accept a request. Returns `false` if the client has no such request.
     fn find_acceptors(&mut self, client: ClientId, request: u32) -> bool {
-        if self.clients.random.is_some() {
+        if self.clients.random.as_ref().is_some_and(|it| it.inputs.has_client(client)) {
             return self.find_random_input(client, request);
         }
         let cursor = &mut self.clients.cursors[usize::from(client.0)];
@@ -268,7 +271,6 @@ impl Run<'_> {
     /// Called before a node gets a request that is no retry.
     pub(super) fn accept_request(&mut self, client: ClientId) {
         self.clients.cursors[usize::from(client.0)].losses = self.losses();
-        self.await_progress();
     }
 
     /// Returns the number of faults so far that can lose a request. Delays cannot.
@@ -308,9 +310,14 @@ impl Run<'_> {
 
     /// Advances the client to its next request. A repeating client wraps around its script.
     fn next_request(&mut self, client: ClientId) {
-        let cursor = &mut self.clients.cursors[usize::from(client.0)];
-        let repeats = self.plan.workload.repeats;
-        cursor.request = self.scenario.script_position(client, cursor.request + 1, repeats);
+        let next = self.clients.cursors[usize::from(client.0)].request + 1;
+        self.clients.cursors[usize::from(client.0)].request = self.position(client, next);
+    }
+
+    /// Returns the index by which a client knows its request with this number.
+    pub(super) fn position(&self, client: ClientId, number: u32) -> u32 {
+        let is_random = self.clients.random.as_ref().is_some_and(|it| it.inputs.has_client(client));
+        self.scenario.script_position(client, number, self.plan.workload.repeats && !is_random)
     }
 
     /// Returns the index of the request to send. The client may first give up one that was accepted
@@ -336,7 +343,8 @@ impl Run<'_> {
         for (client, request) in answers.drain(..) {
             if self.clients.sessions.is_some() {
                 self.on_session_response(client, request);
-            } else if let Some(cursor) = self.clients.cursors.get_mut(usize::from(client.0))
+            } else if let request = self.position(client, request)
+                && let Some(cursor) = self.clients.cursors.get_mut(usize::from(client.0))
                 && cursor.request == request
             {
                 cursor.accepted_at = None;

@@ -1,8 +1,8 @@
 //! How long a run waits for its progress goal.
 //!
 //! A deadline that the user has given ends the run. Without one, the recovery phase doubles until the run
-//! makes progress or is stuck. It passes the *timeout* on the way, which is the time that a report names,
-//! and at which the steps of a saved stall end.
+//! makes progress or reaches the default deadline. It passes the *timeout* on the way, at which the steps
+//! of a saved stall end.
 
 use crate::protocol::Span;
 use crate::scenario::simulation::DEFAULT_PHASE;
@@ -11,10 +11,10 @@ use crate::simulate::plan::added_scales::{LONG_RUN_TICKS, Ticks};
 use crate::simulate::plan::strategy::PlanStrategy;
 use crate::simulate::plan::time_scale::Delays;
 use crate::simulate::plan::traits::RunTraits;
+use crate::simulate::run::novelty::Novelty;
 use crate::simulate::run::{PreparedScenario, Run};
-use crate::system::untyped::AnyWorld;
 
-/// A run is stuck if it makes no progress in this many times its timeout.
+/// The default deadline is this many times the timeout.
 pub(in crate::simulate) const TIMEOUT_FACTOR: u64 = 10;
 
 /// A run at the moment at which its timeout has passed.
@@ -29,14 +29,21 @@ pub(in crate::simulate) struct MissedTimeout {
 pub(in crate::simulate) struct Stall {
     pub(in crate::simulate) missed: MissedTimeout,
     waited: Span,
-    /// Whether the state of a node has changed since the recovery phase last grew.
-    is_changing: bool,
 }
 
 impl Stall {
     pub(in crate::simulate) fn is_stuck(self) -> bool {
         self.waited >= self.missed.timeout * TIMEOUT_FACTOR
     }
+}
+
+/// Why a run that has missed its progress goal has not violated it.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Doubt {
+    /// The goal is an event, which may need a request.
+    NoRequestLeft,
+    /// The deadline is ours, and the run is not stuck.
+    StillChanging,
 }
 
 /// A recovery phase grows to `least` at any cost, and to `most` while it has few steps.
@@ -62,13 +69,14 @@ pub(super) struct Deadline {
     /// The longest timeout that the model counts in ticks, once it has been needed.
     counted_timeout: Option<Span>,
     missed: Option<MissedTimeout>,
-    /// The nodes when the phase last grew, if it has.
-    extended_in: Option<AnyWorld>,
+    /// The values that a model has reached since the phase first grew.
+    pub(super) novelty: Option<Box<Novelty>>,
     /// Whether the nodes satisfied the goal when faults stopped.
     holds_at_start: bool,
     /// When the goal was reached, if that was before the last event.
     pub(super) reached_at: Option<u64>,
     pub(super) stall: Option<Stall>,
+    pub(super) doubt: Option<Doubt>,
 }
 
 impl Deadline {
@@ -87,10 +95,11 @@ impl Deadline {
             fault_steps: 0,
             counted_timeout: None,
             missed: None,
-            extended_in: None,
+            novelty: None,
             holds_at_start: false,
             reached_at: None,
             stall: None,
+            doubt: None,
         }
     }
 
@@ -147,11 +156,34 @@ impl Run<'_> {
     }
 
     pub(super) fn stall(&self, missed: MissedTimeout) -> Stall {
-        let is_changing = self.deadline.extended_in.as_ref().is_some_and(|before| {
-            let now = self.cluster.world(&[]);
-            before.nodes.iter().zip(&now.nodes).any(|(before, now)| before.state != now.state)
-        });
-        Stall { missed, waited: self.deadline.length, is_changing }
+        Stall { missed, waited: self.deadline.length }
+    }
+
+    /// Returns whether a missed goal needs more than the time for a verdict. A run that only records
+    /// the steps of a stall has had its verdict.
+    fn may_doubt(&self) -> bool {
+        self.deadline.waits_until_stuck && !self.plan.rules.strict_deadline
+    }
+
+    /// Returns why the run is undecided, given that it has missed its progress goal.
+    pub(super) fn doubt(&self) -> Option<Doubt> {
+        let has_clients = self.outcome.tally.requests > 0;
+        let half_time = self.now.saturating_sub(self.deadline.length.as_micros() / 2);
+        if !self.may_doubt() {
+            None
+        } else if self.scenario.has_progress_event() && has_clients && self.clients.are_done() {
+            Some(Doubt::NoRequestLeft)
+        } else {
+            let novelty = self.deadline.novelty.as_ref()?;
+            novelty.has_new_value_since(half_time).then_some(Doubt::StillChanging)
+        }
+    }
+
+    pub(super) fn describe_deadline(&self, missed: MissedTimeout) -> String {
+        match self.may_doubt() && self.scenario.waits_for_slow_runs() {
+            true => format!("the default deadline of {}", self.deadline.length),
+            false => missed.timeout.to_string(),
+        }
     }
 
     /// Returns the time after faults stop that the run certainly has.
@@ -198,7 +230,10 @@ impl Run<'_> {
         let extends = length < most && (length < least || steps < self.scenario.stretched_steps());
         if extends {
             self.deadline.length = most.min(length * 2);
-            self.deadline.extended_in = Some(self.cluster.world(&[]));
+            // The state of a service never repeats.
+            if self.may_doubt() && self.scenario.is_model() {
+                self.deadline.novelty.get_or_insert_default().resume(self.now);
+            }
             // This run seems to stall, which is worth more steps than the others get.
             self.limits.steps = self.scenario.simulation.steps;
         }
@@ -223,8 +258,8 @@ impl Run<'_> {
     pub(super) fn count_recovery(&self, counts: &mut Counts) {
         let Deadline { length, initial_length, fault_steps, holds_at_start, reached_at, .. } =
             self.deadline;
-        let is_changing = self.deadline.stall.is_some_and(|stall| stall.is_changing);
-        counts.changing_stalls += u64::from(is_changing);
+        counts.exhausted_runs += u64::from(self.deadline.doubt == Some(Doubt::NoRequestLeft));
+        counts.changing_runs += u64::from(self.deadline.doubt == Some(Doubt::StillChanging));
         if length > initial_length {
             raise(&mut counts.longest_recovery_micros, length.as_micros());
         }

@@ -83,6 +83,17 @@ impl EventQueue {
         entries.into_iter().map(|entry| entry.event)
     }
 
+    /// Moves the messages that arrive after `latest` to that time, in their order.
+    pub(in crate::simulate) fn deliver_by(&mut self, latest: u64) {
+        let entries = Vec::from_iter(std::iter::from_fn(|| self.pop(u64::MAX)));
+        for (at, seq, event) in entries {
+            match event {
+                SimEvent::Arrive { .. } if at > latest => self.push(latest, event),
+                _ => self.push_with_seq(at, seq, event),
+            }
+        }
+    }
+
     /// Removes the next event if it is due by `end`. Returns its time, sequence number and content.
     #[inline]
     pub(in crate::simulate) fn pop(&mut self, end: u64) -> Option<(u64, u64, SimEvent)> {
@@ -115,6 +126,8 @@ pub(in crate::simulate) enum SimEvent {
     Begin(u32),
     /// The plan's fault with this index ends.
     End(u32),
+    /// A node that the scenario's prefix has crashed restarts.
+    Restart(NodeId),
     /// The fault phase ends.
     Heal,
     /// The segments of a TCP connection that has stalled arrive.

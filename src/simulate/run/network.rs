@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use crate::protocol::mailbox::Deferred;
-use crate::protocol::{Links, NodeId, Protocol, Span};
+use crate::protocol::{Delay, Links, NodeId, Protocol, Span};
 use crate::simulate::Plan;
 use crate::simulate::run::Run;
 use crate::simulate::run::connections::ConnectionLinks;
@@ -15,6 +15,9 @@ use crate::system::untyped::AnyScenario;
 use crate::system::untyped::numbered_cluster::{ClusterEvent, LastChange};
 use crate::util::random::chance;
 
+/// After faults stop, this many round trips fit in the shortest timeout.
+const ROUND_TRIPS: u64 = 4;
+
 /// The rules of a run's links, and what the event queue does not say of the messages in flight.
 pub(super) struct RunNetwork<'a> {
     /// The links of the plan's network, if it has one.
@@ -23,6 +26,10 @@ pub(super) struct RunNetwork<'a> {
     pub(super) slow: Vec<usize>,
     /// The longest time that a message takes, in microseconds.
     max_latency: u64,
+    /// The shortest delay of a timer so far, or the tick of the clocks.
+    shortest_timeout: u64,
+    /// Whether faults have stopped, and the plan limits the latency from then on.
+    is_limited: bool,
     /// When the last message of each FIFO link arrives.
     last_arrival: BTreeMap<(NodeId, NodeId), u64>,
 
@@ -53,6 +60,11 @@ impl<'a> RunNetwork<'a> {
             router: plan.network.as_ref().map(|network| Router::new(network, scenario.nodes)),
             slow: Vec::new(),
             max_latency: max_latency.map_or(u64::MAX, Span::as_micros),
+            shortest_timeout: match scenario.clocks.of.is_empty() {
+                true => u64::MAX,
+                false => scenario.clocks.tick.as_micros(),
+            },
+            is_limited: false,
             last_arrival: BTreeMap::new(),
             connections: ConnectionLinks::new(scenario),
             has_tcp: scenario.has_tcp(),
@@ -65,9 +77,42 @@ impl<'a> RunNetwork<'a> {
             deferred: Deferred::new(scenario.links),
         }
     }
+
+    /// Called when a timer is set. A delay of 0 means "at once", and is no timeout.
+    #[inline]
+    pub(super) fn note_timeout(&mut self, Delay { least, most }: Delay) {
+        let shortest = if least > Span::ZERO { least } else { most };
+        if shortest > Span::ZERO {
+            self.shortest_timeout = self.shortest_timeout.min(shortest.as_micros());
+        }
+    }
 }
 
 impl Run<'_> {
+    /// Returns the longest time that a message takes once the latency is limited.
+    fn latency_limit(&self) -> u64 {
+        let fitted = self.network.shortest_timeout / (2 * ROUND_TRIPS);
+        let given = self.scenario.simulation.recovery_latency;
+        given.map_or(fitted, Span::as_micros).max(1)
+    }
+
+    /// Called when faults stop. The messages in flight keep their order.
+    pub(super) fn limit_latency(&mut self) {
+        if self.plan.rules.limits_latency {
+            self.network.is_limited = true;
+            let latest = self.now.saturating_add(self.latency_limit());
+            self.queue.deliver_by(latest);
+            self.network.last_arrival.values_mut().for_each(|at| *at = latest.min(*at));
+        }
+    }
+
+    /// Folds a delay beyond the limit into its upper half, so that messages still overtake each other.
+    #[cold]
+    fn limited(&self, delay: u64) -> u64 {
+        let limit = self.latency_limit();
+        if delay <= limit { delay } else { limit - delay % limit.div_ceil(2) }
+    }
+
     /// Returns the index of a link in per-link tables.
     pub(super) fn link(&self, from: NodeId, to: NodeId) -> usize {
         from.index() * self.scenario.nodes + to.index()
@@ -180,6 +225,7 @@ impl Run<'_> {
         delay: u64,
     ) {
         self.count_in_flight(to);
+        let delay = if self.network.is_limited { self.limited(delay) } else { delay };
         let mut at = self.now + delay.min(self.network.max_latency);
         if self.scenario.links == Links::Fifo {
             let last = self.network.last_arrival.entry((from, to)).or_default();

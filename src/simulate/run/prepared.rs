@@ -1,13 +1,10 @@
 //! The entry point of a run: a scenario that is prepared once, and then executes any number of plans.
 
-use std::sync::{Arc, OnceLock};
-
 use crate::protocol::Span;
 use crate::simulate::run::Run;
 use crate::simulate::run::allowance::{Allowance, RunLimits};
 use crate::simulate::run::clients::healed_think;
 use crate::simulate::run::clock_ticks::TICKS_PER_STEP;
-use crate::simulate::run::excuse::Recurrence;
 use crate::simulate::run::outcome::{Outcome, RunResult};
 use crate::simulate::run::recovery_check::{CheckedTick, RecoveryCheck};
 use crate::simulate::run::stalls::RunRules;
@@ -28,8 +25,6 @@ pub(crate) struct PreparedScenario<'a> {
     pub(super) rules: RunRules,
     /// The maximum mean think time after faults stop.
     pub(super) healed_think: Span,
-    /// Whether the event of the progress goal recurs without requests, once a run has asked.
-    pub(super) goal_recurs: Arc<OnceLock<Recurrence>>,
 }
 
 impl<'a> PreparedScenario<'a> {
@@ -47,7 +42,6 @@ impl<'a> PreparedScenario<'a> {
             ends_storms: false,
             rules,
             healed_think: healed_think(scenario),
-            goal_recurs: Arc::default(),
         }
     }
 

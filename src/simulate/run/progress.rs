@@ -37,21 +37,31 @@ impl Run<'_> {
             && if self.has_audit() { self.audit == AuditState::Progressed } else { is_reached() }
     }
 
+    /// Called when faults stop. The progress goal must be reached again.
+    pub(super) fn restart_progress(&mut self) {
+        if let Some(reached) = self.output.reached.get_mut(self.scenario.goals.len()) {
+            *reached = false;
+        }
+    }
+
     /// Checks the progress goal when time is up. Goals are evaluated only on steps, so a goal on
     /// node states that has held since the fault phase must be evaluated here.
     pub(super) fn check_progress(&mut self) {
         let missed = self.miss_timeout();
-        let timeout = missed.timeout;
         let Some(progress) = &self.scenario.simulation.progress else { return };
         let reason = if self.checks.only.is_some_and(|only| only != progress.name) {
             return;
         } else if self.has_audit() {
             self.cluster.audited_stall()
+        } else if self.cluster.reaches(self.scenario.goals.len()) {
+            None
+        } else if let Some(doubt) = self.doubt() {
+            self.deadline.doubt = Some(doubt);
+            None
         } else {
-            (!self.cluster.reaches(self.scenario.goals.len())).then(|| {
-                format!("not within {timeout} after faults stop; expected: {}", progress.sentence)
-                    .into()
-            })
+            let deadline = self.describe_deadline(missed);
+            let expected = progress.sentence;
+            Some(format!("not within {deadline} after faults stop; expected: {expected}").into())
         };
         if reason.is_some() {
             self.deadline.stall = Some(self.stall(missed));

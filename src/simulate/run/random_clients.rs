@@ -31,34 +31,43 @@ struct RandomClient {
 }
 
 impl RandomClients {
-    pub(super) fn new(scenario: &AnyScenario, count: u8, streams: (u64, u64)) -> Option<Self> {
+    pub(super) fn new(scenario: &AnyScenario, plan: &Plan, streams: (u64, u64)) -> Option<Self> {
         let inputs = scenario.random_inputs()?;
+        let inputs = if plan.rules.skips_scripts { inputs.without_scripts() } else { inputs };
         let config = &scenario.simulation;
         let is_endless = config.progress.is_some() && config.repeats != Some(false);
         let client = |id| RandomClient {
             count: if is_endless { u32::MAX } else { input_count(streams, id, inputs.per_client) },
             ..RandomClient::default()
         };
-        let clients = (0..count).map(ClientId).map(client).collect();
+        let clients = (0..plan.workload.clients).map(ClientId).map(client).collect();
         Some(RandomClients { inputs, streams, clients, sent: None })
     }
 
-    /// Lets a client send as many inputs as any run has.
-    pub(super) fn use_all_inputs(&mut self, client: ClientId) {
-        let count = &mut self.clients[usize::from(client.0)].count;
-        *count = u32::from(self.inputs.per_client).max(*count);
+    /// Returns the number of client ids in use, including those of the scripts.
+    pub(super) fn client_count(&self) -> usize {
+        usize::from(self.inputs.first_client) + self.clients.len()
+    }
+
+    /// Lets each client send as many inputs as any run has.
+    pub(super) fn use_all_inputs(&mut self) {
+        for client in &mut self.clients {
+            client.count = client.count.max(self.inputs.per_client.into());
+        }
     }
 
     /// Called when a node gets the current input of `client`.
     pub(super) fn record(&mut self, client: ClientId) {
-        if let Some(sent) = &mut self.sent {
-            sent.extend(self.clients[usize::from(client.0)].input.clone());
+        if let Some(sent) = &mut self.sent
+            && let Some(index) = client.0.checked_sub(self.inputs.first_client)
+        {
+            sent.extend(self.clients[usize::from(index)].input.clone());
         }
     }
 
     /// Returns the input for a request: the last one if it `is_retry`, and otherwise another.
     fn input(&mut self, id: ClientId, number: u32, is_retry: bool) -> Option<&SampledInput<Value>> {
-        let client = &mut self.clients[usize::from(id.0)];
+        let client = &mut self.clients[usize::from(id.0 - self.inputs.first_client)];
         if number >= client.count {
             return None;
         }

@@ -9,6 +9,7 @@ use crate::scenario::InvariantKind;
 use crate::simulate::plan::validate::MAX_FAULT_PHASE;
 use crate::simulate::run::clients::ClientPosition;
 use crate::simulate::run::event_queue::{Delivery, SimEvent};
+use crate::simulate::run::random_clients::RandomClients;
 use crate::simulate::run::watched::{RunEnd, WatchedRun};
 use crate::simulate::run::{PreparedScenario, Run};
 use crate::simulate::{Fault, Latency, Plan, RunId, RunKey, TimedFault, Workload};
@@ -42,7 +43,7 @@ pub(crate) struct Resumed<'a> {
 }
 
 /// The sender, receiver and slot of each message in flight, in the order sent.
-type InFlight = Vec<(NodeId, NodeId, u32)>;
+pub(super) type InFlight = Vec<(NodeId, NodeId, u32)>;
 
 /// Returns the shortest timer or clock tick of a healthy cluster.
 pub(crate) fn time_unit(scenario: &AnyScenario) -> Span {
@@ -134,26 +135,32 @@ impl Run<'_> {
     /// Takes the steps of the trace. It sets their timers, but schedules no message.
     fn follow(&mut self, trace: &Resumed<'_>) -> InFlight {
         self.sample_forgery_rate();
-        let mut in_flight = Vec::new();
         let random = self.cluster.replace_chooser(Chooser::Script(Vec::new()));
-        for me in self.scenario.node_ids() {
-            self.cluster.replace_chooser(Chooser::Script(initial_choices(trace.start_steps)(me)));
-            self.cluster.start(me, &mut self.output);
-            self.keep_output(me, &mut in_flight);
-        }
-
+        let mut in_flight = self.follow_starts(trace.start_steps);
         for (step, time) in trace.steps.iter().zip(trace.times) {
             (self.now, self.output.now) = (time.as_micros(), time.as_micros());
-            self.cluster.replace_chooser(Chooser::Script(step.choices.clone()));
             self.follow_step(step, &mut in_flight);
         }
 
+        self.output.answers.clear();
         self.cluster.replace_chooser(random);
         self.cluster.journal();
         in_flight
     }
 
-    fn follow_step(&mut self, step: &AnyStep, in_flight: &mut InFlight) {
+    /// Starts the nodes with the choices of these steps.
+    pub(super) fn follow_starts(&mut self, starts: &[AnyStep]) -> InFlight {
+        let mut in_flight = Vec::new();
+        for me in self.scenario.node_ids() {
+            self.cluster.replace_chooser(Chooser::Script(initial_choices(starts)(me)));
+            self.cluster.start(me, &mut self.output);
+            self.keep_output(me, &mut in_flight);
+        }
+        in_flight
+    }
+
+    pub(super) fn follow_step(&mut self, step: &AnyStep, in_flight: &mut InFlight) {
+        self.cluster.replace_chooser(Chooser::Script(step.choices.clone()));
         let me = step.node;
         if self.scenario.reads_backlog(&step.act) {
             let senders = self.scenario.node_ids();
@@ -214,7 +221,6 @@ impl Run<'_> {
 
     fn keep_output(&mut self, me: NodeId, in_flight: &mut InFlight) {
         self.set_timers(me);
-        self.output.answers.clear();
         for (to, slot) in self.output.sends.drain(..) {
             if self.network.tracks_in_flight {
                 self.cluster.enqueue(to, me, slot);
@@ -231,15 +237,8 @@ impl Run<'_> {
         self.network.loses_when_down = may_lose(self.scenario);
 
         self.schedule_faults();
-        for (from, to, slot) in in_flight {
-            if self.network.connections.is_some() {
-                self.record_segment(from, to, slot);
-            }
-            let is_cut = self.plan.faults.iter().any(|timed| timed.fault.cuts(from, to));
-            let delivery = if is_cut { Delivery::Cut } else { Delivery::Arrives };
-            let delay = self.travel_time(from, to);
-            self.schedule_arrival(from, to, slot, delivery, delay);
-        }
+        self.schedule_in_flight(in_flight, &self.plan.faults);
+        self.clients.random.iter_mut().for_each(RandomClients::use_all_inputs);
         for (client, position) in (0..self.clients.cursors.len()).zip(clients) {
             self.resume_client(ClientId(client as u8), *position);
         }
@@ -251,6 +250,19 @@ impl Run<'_> {
         }
         if self.network.has_tcp {
             self.require_handshakes();
+        }
+    }
+
+    /// Sends messages on their way, unless one of the `faults` cuts their link.
+    pub(super) fn schedule_in_flight(&mut self, in_flight: InFlight, faults: &[TimedFault]) {
+        for (from, to, slot) in in_flight {
+            if self.network.connections.is_some() {
+                self.record_segment(from, to, slot);
+            }
+            let is_cut = faults.iter().any(|timed| timed.fault.cuts(from, to));
+            let delivery = if is_cut { Delivery::Cut } else { Delivery::Arrives };
+            let delay = self.travel_time(from, to);
+            self.schedule_arrival(from, to, slot, delivery, delay);
         }
     }
 

@@ -49,6 +49,9 @@ impl Run<'_> {
             self.consult_nemesis(me);
         }
 
+        if self.deadline.novelty.is_some() {
+            self.note_values(me);
+        }
         if !self.output.answers.is_empty() {
             self.handle_responses();
         }
@@ -130,6 +133,7 @@ impl Run<'_> {
                     }
                     let (min, max) = (delay.least.as_micros(), delay.most.as_micros());
                     self.deadline.delays.insert(max);
+                    self.network.note_timeout(delay);
                     let micros = self.stream.between(min, max);
                     let clock = self.nodes[me.index()].clock.as_ref();
                     let micros = clock.map_or(micros, |clock| clock.virtual_span(micros, self.now));

@@ -93,6 +93,7 @@ fn untyped<P: Protocol>(
         scripts: map_vec(&scenario.scripts, |script| ClientScript {
             inputs: map_vec(&script.inputs, |(to, value)| (*to, input(value))),
         }),
+        has_sampled_scripts: scenario.has_sampled_scripts,
         input_guards: map_vec(&scenario.input_guards, adapter.input_guard),
         faults: scenario.faults,
         may_crash: scenario.may_crash.clone(),
@@ -171,6 +172,7 @@ fn untyped_config<P: Protocol>(
         keeps: config.keeps,
         clients: config.clients,
         repeats: config.repeats,
+        recovery_latency: config.recovery_latency,
         request: config.request.map(|_| -> ClientRequest<AnyProtocol> {
             |protocol, client, number| protocol.0.request(client, number)
         }),

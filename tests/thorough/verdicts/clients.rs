@@ -1,5 +1,7 @@
 //! Simulated clients send what the scenario says.
 
+use splitbrain::simulate::{FaultKinds, Sampler};
+
 use super::*;
 
 /// The client gives a request up when it sees the worker crash.
@@ -79,8 +81,85 @@ fn a_script_is_sent_once() {
 }
 
 #[test]
-fn a_script_is_sent_once_with_a_progress_goal() {
-    assert_not_accused(check(&publisher().simulation(progress(any_event()))))
+fn a_simulation_warns_of_repeated_inputs() {
+    let once = sample(&publisher().invariant(answered()), 100);
+    once.assert_holds();
+    let kinds = Vec::from_iter(once.warnings().iter().map(|warning| warning.kind().name()));
+    assert_eq!(kinds, ["repeated-inputs"]);
+
+    let with_repeats = |repeats| {
+        let config = SimulationConfig::default().repeats(repeats);
+        sample(&publisher().invariant(answered()).simulation(config), 100)
+    };
+    with_repeats(true).assert_violates("answered");
+    assert!(with_repeats(false).warnings().is_empty());
+}
+
+#[test]
+fn a_progress_goal_keeps_asking() {
+    check(&publisher().simulation(progress(any_event()))).assert_violates("served");
+}
+
+#[test]
+fn a_missed_event_without_a_request_left_is_undecided() {
+    for goal in [any_event(), any_event().within(5.s())] {
+        let scenario = publisher().simulation(progress(goal).repeats(false));
+        assert_undecided(sample(&scenario, 20), "Invariant::responds");
+        assert_undecided(scenario.check_using(&options().budget(0.01)), "Invariant::responds");
+    }
+}
+
+#[test]
+fn a_client_that_still_waits_has_a_request_left() {
+    let within = progress(any_event().within(5.s()));
+    sample(&worker(60_000, 1).simulation(within), 20).assert_violates("served");
+}
+
+#[test]
+fn waiting_clients_repeat_only_on_request() {
+    let requests = |config| sample(&worker(100, 2).simulation(config), 1).covered;
+    let once = requests(SimulationConfig::default());
+    assert!(once.requests <= 2 * (once.runs + once.paced_runs), "{once:?}");
+    let often = requests(SimulationConfig::default().repeats(true));
+    assert!(often.requests > 2 * (often.runs + often.paced_runs), "{often:?}");
+}
+
+/// Counts its inputs.
+#[data(Saved)]
+struct Tally;
+
+impl Protocol for Tally {
+    type State = u32;
+    type Message = Nothing;
+    type Timer = Nothing;
+    type Input = ();
+    type Event = Nothing;
+    fn start(&self, _: &mut Outbox<Self>) -> u32 {
+        0
+    }
+    fn on_message(&self, _: &mut u32, _: NodeId, _: Nothing, _: &mut Outbox<Self>) {}
+    fn on_input(&self, count: &mut u32, (): (), _: &mut Outbox<Self>) {
+        *count += 1;
+    }
+}
+
+#[test]
+fn every_kind_of_run_repeats_on_request() {
+    let few = Invariant::<Tally>::node("few", "", |_, _, node| {
+        require(node.state < 3, "there are three")
+    });
+    let pauses = FaultKinds { pauses: true, ..FaultKinds::NONE };
+    for config in [SimulationConfig::default(), SimulationConfig::default().fault_kinds(pauses)] {
+        let scenario = Scenario::new("tally", Tally, 2)
+            .client([(To::Any, ())])
+            .invariant(few.clone())
+            .simulation(config.repeats(true));
+        scenario.check_using(&options().budget(0.01)).assert_violates("few");
+        for sampler in [Sampler::Timed, Sampler::Paced, Sampler::Tail] {
+            let options = SimulationOptions::new(20, 1).sampler(sampler);
+            scenario.simulate_using(&options).assert_violates("few");
+        }
+    }
 }
 
 /// The backup takes over when a perfect failure detector reports the primary.
@@ -142,4 +221,28 @@ fn without_a_strategy_it_fails_over() {
 #[test]
 fn a_strategy_does_not_remove_a_script() {
     assert_no_pass(sample(&parser(5000..5001).client([(at(0), 5000)]), 100))
+}
+
+#[test]
+fn the_clients_of_a_strategy_follow_those_of_the_scripts() {
+    let own = Invariant::history("own", "", (), |(), observed: &Observed<'_, Parser>| {
+        let Observed::Input { client, input, .. } = *observed else { return Ok(()) };
+        require((client.0 < 2) == (*input >= 5000), "a client has another's input")
+    });
+    let last = Goal::seen("last", "", |_, observed: &Observed<'_, Parser>| {
+        matches!(observed, Observed::Input { client: ClientId(4), .. })
+    });
+    let scenario = parser(0..0).client([(at(0), 5000)]).client([(at(0), 5001)]);
+    sample(&scenario.invariant(own).goal(last), 50).assert_holds();
+}
+
+#[test]
+fn a_random_input_beside_a_script_is_simplified() {
+    let failed = sample(&parser(100..1000).client([(at(0), 5000)]), 20);
+    let inputs =
+        failed.assert_violates("no-panic").steps.iter().filter_map(|step| match step.act {
+            Act::Input { client, input } => Some((client.0 > 0, input)),
+            _ => None,
+        });
+    assert_eq!(Vec::from_iter(inputs), [(true, 100)]);
 }

@@ -23,17 +23,45 @@ impl Protocol for Port {
 }
 
 #[test]
-fn a_missed_violation_is_a_violation() {
+fn a_proof_with_samples_does_not_end_the_simulation() {
     let valid = Invariant::<Port>::node("valid", "", |_, _, node| {
         require(node.state != 0, "the port is 0")
     });
-    assert_no_pass(check(
-        &Scenario::new("port", Port, 1)
-            .client([(at(0), 1)])
-            .goal(any_event())
-            .invariant(answered())
-            .invariant(valid),
-    ))
+    let scenario = Scenario::new("port", Port, 1).client([(at(0), 1)]).goal(any_event());
+    let scenario = scenario.invariant(answered()).invariant(valid);
+    scenario.check_using(&options().no_warnings()).assert_violates("valid");
+}
+
+/// Fails with one of many random numbers, which no search samples.
+#[data(Saved)]
+struct Rare;
+
+impl Protocol for Rare {
+    type State = ();
+    type Message = Nothing;
+    type Timer = Nothing;
+    type Input = u32;
+    type Event = u32;
+    fn start(&self, _: &mut Outbox<Self>) {}
+    fn on_message(&self, _: &mut (), _: NodeId, _: Nothing, _: &mut Outbox<Self>) {}
+    fn on_input(&self, _: &mut (), request: u32, out: &mut Outbox<Self>) {
+        assert!(out.sample(500) != 1, "bad luck");
+        out.emit(request)
+    }
+}
+
+#[test]
+fn a_trace_of_a_short_check_within_the_scenario_is_a_violation() {
+    let scenario = Scenario::new("rare", Rare, 1).client([(at(0), 1)]).goal(any_event());
+    let few_runs = options().runs(1);
+    scenario.check_using(&few_runs.clone().no_warnings()).assert_holds();
+    for checked in [scenario.check_using(&few_runs), sample(&scenario, 10)] {
+        assert!(checked.warnings().is_empty());
+        assert!(checked.facts().notes[0].to_string().contains("short checks"));
+        assert_eq!(checked.assert_violates("no-panic").steps.len(), 1);
+        let folder = keep("rare", checked, "no-panic");
+        splitbrain::testing::assert_reproduces(&folder, std::slice::from_ref(&scenario));
+    }
 }
 
 /// Answers, and refuses requests until the store has confirmed. It never retries.
@@ -63,12 +91,11 @@ impl Protocol for WriteBehind {
 }
 
 #[test]
-fn a_request_that_is_refused_forever_is_not_answered() {
-    assert_no_pass(check(
-        &Scenario::new("behind", WriteBehind, 2)
-            .client([(at(0), 1), (at(0), 2)])
-            .faults(DROP)
-            .goal(any_event())
-            .invariant(answered()),
-    ))
+fn the_advice_on_a_refusal_names_no_property_that_the_scenario_has() {
+    let scenario = Scenario::new("behind", WriteBehind, 2).client([(at(0), 1), (at(0), 2)]);
+    let checked = check(&scenario.faults(DROP).goal(any_event()).invariant(answered()));
+    checked.assert_holds();
+    let is_stuck = |warning: &&splitbrain::testing::Warning| warning.kind().name() == "stuck-input";
+    let advice = checked.warnings().iter().find(is_stuck).unwrap().advice();
+    assert!(advice.contains("retry") && !advice.contains("responds"), "{advice}");
 }

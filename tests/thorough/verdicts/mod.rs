@@ -4,6 +4,7 @@ mod clients;
 mod confirmed;
 mod converges;
 mod faults;
+mod prefixes;
 mod samples;
 mod stand_ins;
 mod timers;
@@ -71,6 +72,17 @@ fn assert_not_accused<P: Saved>(checked: Checked<P>) {
         let notes = Vec::from_iter(checked.facts().notes.iter().map(|it| it.to_string()));
         panic!("a correct system is accused: {}\n{trace}\n{notes:#?}", checked.verdict);
     }
+}
+
+/// Asserts that the result is no violation and no pass, and that its reason has this `advice`.
+#[track_caller]
+fn assert_undecided<P: Saved>(checked: Checked<P>, advice: &str) {
+    let verdict = &checked.verdict;
+    assert!(
+        matches!(verdict, Verdict::Inconclusive { why, .. } if why.contains(advice)),
+        "{verdict}"
+    );
+    assert_no_pass(checked);
 }
 
 /// Each input is a request, which an equal event answers.

@@ -16,7 +16,7 @@ use crate::session::CliError;
 const FOLDER: &str = "warnings";
 
 #[derive(Default)]
-pub(super) struct WarningList {
+pub(in crate::commands) struct WarningList {
     entries: Vec<Entry>,
     /// A sentence for each short check that did not finish.
     unfinished: Vec<String>,
@@ -64,6 +64,15 @@ impl WarningList {
                 saved: saved.map(|path| path.display().to_string()),
             });
         }
+    }
+
+    /// Returns each warning in one line, for a report that has no rows for them.
+    pub fn sentences(&self) -> Vec<String> {
+        let sentence = |Entry { warning, saved, .. }: &Entry| {
+            let trace = saved.as_ref().map(|path| format!("; trace: {path}")).unwrap_or_default();
+            format!("[{}] {}; {}{trace}", warning.kind(), warning.message(), warning.advice())
+        };
+        self.entries.iter().map(sentence).chain(self.unfinished.clone()).collect()
     }
 
     pub fn count(&self) -> u64 {

@@ -196,5 +196,5 @@ pub fn simulated() -> Scenario<Noraft> {
     replicated_log("noraft", Noraft { stops: true }, 3)
         .client([(To::Any, ())])
         .faults(Faults { crashes: 1, restarts: 1, ..Faults::NONE })
-        .simulation(SimulationConfig::default().lasts(10.s(), 1.s()))
+        .simulation(SimulationConfig::default().lasts(10.s(), 1.s()).repeats(true))
 }

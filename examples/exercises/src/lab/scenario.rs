@@ -127,7 +127,8 @@ fn scenario<S: Solution>(stage: &Stage, is_small: bool) -> Scenario<Cluster<S>> 
             },
         ));
     }
-    scenario.simulation(simulation.repeats(false))
+    // A solution must also answer on a network that stays slow.
+    scenario.simulation(simulation.repeats(false).recovery_latency(RECOVERY_TIME * count))
 }
 
 /// Returns the faults of a search. They also select the simulated ones, if crashes are permanent.

@@ -22,6 +22,7 @@ use crate::system::untyped::numbered_cluster::{
     StepOutput, StepResult,
 };
 use crate::system::untyped::scenario::{untyped_steps, untyped_world};
+use crate::system::untyped::{AnyNode, untyped_nodes};
 use crate::system::untyped::{AnyWatch, AnyWorld, Value};
 use crate::system::{CheckScope, Dispatcher};
 use crate::util::lists::map_vec;
@@ -171,6 +172,15 @@ impl<P: Protocol> Cluster for TypedCluster<'_, P> {
             mailbox.insert(self.scenario.links, from, self.messages.get(slot).clone());
         }
         untyped_world(&world)
+    }
+
+    fn node_without_clock(&self, me: NodeId) -> Shared<AnyNode> {
+        let node = Node { clock: None, ..Node::clone(&self.world.nodes[me.index()]) };
+        untyped_nodes(&[Shared::new(node)]).remove(0)
+    }
+
+    fn message(&self, slot: u32) -> Value {
+        Value::of(self.messages.get(slot).clone())
     }
 
     fn monitor(&self, index: usize) -> AnyWatch {

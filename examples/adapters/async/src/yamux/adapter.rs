@@ -118,5 +118,5 @@ pub fn scenario(messages: u8) -> Scenario<Async<Post>> {
         .goal(Goal::event("closed", "The connection is closed.", |event| {
             matches!(event, Event::Receives(_))
         }))
-        .simulation(SimulationConfig::default())
+        .simulation(SimulationConfig::default().repeats(true))
 }

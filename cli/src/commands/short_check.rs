@@ -1,0 +1,45 @@
+//! The report of a violation that a short check has found within the scenario. It replaces a pass.
+
+use serde_json::json;
+use splitbrain::Verdict;
+use splitbrain::catalog::{AnyModel, Request};
+use splitbrain::report::{CounterexampleReport, SystemReport};
+
+use super::{CheckOutput, file_name, title};
+use crate::arguments::SaveFlags;
+use crate::print::{Page, Tone, counterexample, reasons};
+use crate::session::{CliError, Session, exit};
+
+/// Saves the counterexample, and formats the report.
+pub(super) fn save_and_format(
+    session: &mut Session<'_>,
+    model: &dyn AnyModel,
+    request: &Request,
+    (system, found): &(SystemReport, CounterexampleReport),
+    save_flags: &SaveFlags,
+) -> Result<CheckOutput, CliError> {
+    let name = file_name(model.name(), &request.scenario, &found.invariant);
+    let (saved, save_error) = match session.save(save_flags, &name, found) {
+        Ok(path) => (path, None),
+        Err(cause) => (None, Some(cause)),
+    };
+    let verdict =
+        Verdict::Violated { invariant: found.invariant.clone(), reason: found.reason.clone() };
+
+    let (mut page, style) = (Page::new(session.colour), session.style(model));
+    page.fit(style.width);
+    page.headline(Tone::Bad, &format!("✗ {}, in a short check: violated", title(model, request)));
+    reasons(&mut page, &verdict);
+    counterexample::expected(&mut page, found, &style);
+    counterexample::size(&mut page, found, None, &system.bounds);
+    counterexample::diagram(&mut page, found, &style);
+    counterexample::saved(&mut page, &style, saved.as_deref());
+
+    let mut value = serde_json::to_value(&verdict)?;
+    value["system"] = json!(system);
+    value["engine"] = json!("short-check");
+    value["exit_code"] = json!(exit::VIOLATED);
+    value["counterexamples"] = json!([found]);
+    value["counterexamples"][0]["saved"] = json!(saved);
+    Ok(CheckOutput { page, value, code: exit::VIOLATED, save_error })
+}

@@ -1,0 +1,36 @@
+//! The rules of a run that its plan states.
+
+use serde::{Deserialize, Serialize};
+
+use crate::util::is_default;
+
+/// How the run of a [`Plan`](super::Plan) differs from that of a plan written by hand.
+///
+/// A stall is saved as a seed and a plan. So the plan states every rule that has not always applied.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct PlanRules {
+    /// Whether the latency has a limit after faults stop, because the user has not chosen it.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(crate) limits_latency: bool,
+    /// Whether the clients of a strategy replace those of the scripts.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(crate) skips_scripts: bool,
+    /// Whether the run starts in the initial state even if the scenario has a prefix.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(crate) skips_prefix: bool,
+    /// Whether a run that misses its progress goal fails even if its states still take new values, or
+    /// its clients have no request left.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(crate) strict_deadline: bool,
+}
+
+impl PlanRules {
+    /// The rules of the stalls in counterexamples of format 1.
+    pub(crate) const OF_FORMAT_1: PlanRules = PlanRules {
+        limits_latency: false,
+        skips_scripts: true,
+        skips_prefix: true,
+        strict_deadline: true,
+    };
+}
