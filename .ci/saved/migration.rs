@@ -55,6 +55,9 @@ fn facts_of(mut file: Value) -> Value {
     if let Some(inputs) = file["needs"].as_object_mut().and_then(|it| it.remove("inputs")) {
         facts.insert("inputs".into(), inputs);
     }
+    // 9a731913 had only the rules that this states, for every violation of liveness.
+    let former = file["needs"].as_object_mut().and_then(|it| it.remove("former_liveness"));
+    assert!(former.is_some() || !facts.contains_key("recovery"), "{file}");
     facts.insert("quoted".into(), json!(file["migrated"] != true));
     for key in ["invariant", "needs", "check"] {
         facts.insert(key.into(), file[key].take());

@@ -142,6 +142,22 @@ pub(super) fn later_faults(
     }
 }
 
+/// Returns whether a violation of a property that must hold despite drift needs that drift.
+pub(super) fn needs_drift(
+    facts: &Violation,
+    steps: &[AnyStep],
+    scenario: &AnyScenario,
+    observer: &dyn Observer,
+) -> bool {
+    let name = &facts.invariant;
+    let holds_without = || {
+        let exact = facts.with_cuts(scenario).without_drift(name);
+        exact.is_some_and(|exact| replayed(&exact, steps, Some(name)).violation().is_none())
+    };
+    scenario.find_invariant(name).is_some_and(|it| it.despite_drift)
+        && observer.interrupt(GRACE).run(holds_without).unwrap_or(true)
+}
+
 /// Returns whether a violation of `converges` needs the loss of the messages in flight after `steps`.
 pub(super) fn needs_implicit_loss(
     facts: &Violation,

@@ -2,15 +2,17 @@
 //!
 //! Tests, the command line and the grader get every counterexample from [`finish`].
 
-use crate::counterexample::confirm::{Refusal, confirm, later_faults, needs_implicit_loss};
+use crate::counterexample::confirm::{
+    Refusal, confirm, later_faults, needs_drift, needs_implicit_loss,
+};
 use crate::counterexample::{Counterexample, FoundBy};
 use crate::observer::{GRACE, Observer};
 use crate::protocol::{Act, NodeId};
+use crate::scenario::Violation;
 use crate::scenario::audit::KnownViolation;
 use crate::scenario::failure::needs::{
     CheckBudget, FindingCheck, Needs, NodeBits, SimulationSetting,
 };
-use crate::scenario::{Invariant, Violation};
 use crate::shrink::costly::later_within_budget;
 use crate::shrink::faults::ExtraFaults;
 use crate::shrink::{
@@ -252,11 +254,12 @@ fn record(
         FailingRun::Stall(run) => (Vec::new(), Some(run)),
     };
     let crashes = |id: &NodeId| steps.iter().any(|step| step.node == *id && step.act == Act::Crash);
-    let rules = scenario.find_invariant(&facts.invariant).and_then(Invariant::recovery_rules);
+    let invariant = scenario.find_invariant(&facts.invariant);
     let needs = Needs {
         inputs: run.as_ref().and_then(|run| scenario.inputs_digest(run.key().streams())),
         excluded_crashes: given.excluded_crashes.iter().filter(crashes).collect(),
-        has_drift: rules.is_some_and(|rules| rules.judges_drift),
+        has_drift: needs_drift(&facts, &steps, scenario, observer),
+        has_former_rules: invariant.is_some_and(|it| it.has_former_rules),
         loses_in_flight: needs_implicit_loss(&facts, &steps, scenario, observer),
         later: later_faults(&facts, &steps, scenario, observer),
     };

@@ -73,8 +73,8 @@ impl<P: Protocol> Counterexample<P> {
         }
         self.replayed(&scenario.judging_drift(name)?).violation()?;
         Some(format!(
-            "it violates `{name}` only if timers drift from their delays, which earlier releases \
-             took for a violation; remove the file, or set RecoveryConfig::overtaken above 3"
+            "it violates `{name}` only if timers drift from their delays, which is no \
+             violation by default; remove the file, or add Invariant::despite_drift"
         ))
     }
 

@@ -516,6 +516,7 @@ fn report<'a, S: Search<'a>>(
         known: findings.known.iter().flat_map(|known| known.met()).chain(recovered.known).collect(),
         stop: recovered.stop,
         stopped_recovery: recovered.stopped,
+        needs_order: recovered.needs_order,
         undecided_runs: recovered.undecided,
         growth_hint: growth.and_then(|coverage| coverage.growth_hint(false, is_system)),
         ..stats.facts.clone()
@@ -529,7 +530,8 @@ fn report<'a, S: Search<'a>>(
     if limits.only.as_deref() != Some(DETERMINISTIC) {
         findings.reclassify_two_views(scenario, &path);
     }
-    findings.reorder_traces(scenario, &path);
+    let judged = &scenario.observing_order();
+    findings.reorder_traces(judged, &path);
     facts.caveats.extend(stats.fingerprint.map(|bits| Note::Fingerprints { states, bits }));
     let odds = facts.caveats.first().map(|odds| format!("; {odds}"));
     let state_count = format!("{}{}", pluralize(states, "state"), stats.symmetry.describe());
@@ -596,7 +598,7 @@ fn report<'a, S: Search<'a>>(
     let levels = findings.per_level(states);
     let found: Vec<Found> = findings.found.into_iter().map(with_prefix).collect();
     let mut marks = findings.marks;
-    for line in found.iter().flat_map(|found| continuation_marks(scenario, found)) {
+    for line in found.iter().flat_map(|found| continuation_marks(judged, found)) {
         *marks.entry(line).or_default() += 1;
     }
     Exploration {

@@ -38,6 +38,7 @@ mod reduction;
 pub mod reference;
 mod results;
 mod threads;
+mod timer_order;
 mod transition_batch;
 mod transition_search;
 mod transition_worker;
@@ -49,6 +50,7 @@ use crate::observer::Observer;
 use crate::protocol::{Protocol, Step};
 use crate::scenario::Scenario;
 use crate::scenario::facts::Reduction;
+use crate::scenario::recovery::OrderUse;
 use crate::scenario::verdict::{Evidence, Omission};
 use crate::system::replay::{Replay, prefix, replay};
 use crate::system::untyped::{AnyScenario, typed_steps};
@@ -103,7 +105,12 @@ fn explore_erased(
         observer.could_reduce();
     }
 
-    let search = |observer: &mut dyn Observer| run_best_search(scenario, limits, reduce, observer);
+    let search = |observer: &mut dyn Observer| {
+        timer_order::explore(scenario, limits, observer, &|scenario, limits, observer| {
+            let reduce = reduce && scenario.timer_order != OrderUse::Enforced;
+            run_best_search(scenario, limits, reduce, observer)
+        })
+    };
     // A checkpoint, or another worker, needs the search to end between two batches.
     if limits.needs_packed_search() {
         search(observer)

@@ -47,7 +47,8 @@ impl Exploration {
                 !invariant.recovery_rules().is_some_and(|rules| rules.despite_loss)
                     && invariant.max_cuts() == 0
             }
-            omission => matches!(omission, Omission::Recovery { .. }),
+            Omission::Recovery { invariant: other, .. } => other != invariant.name,
+            _ => false,
         };
         self.evidence.unreached.is_empty() && self.evidence.omitted.iter().all(is_unrelated)
     }

@@ -15,6 +15,7 @@ use crate::protocol::cuts::Cuts;
 use crate::recovery::{Batching, Origin, OriginVisitor, Recovery, RecoveryResult, RecoverySize};
 use crate::scenario::audit::KnownViolation;
 use crate::scenario::facts::{RecoveryBound, StopReason, UndecidedRun};
+use crate::scenario::recovery::OrderUse;
 use crate::scenario::verdict::Omission;
 use crate::scenario::{Scope, Violation};
 use crate::system::search_state::initial_monitors;
@@ -49,6 +50,8 @@ pub(super) struct RecoveryResults {
     pub(super) has_longer_runs: bool,
     /// The invariants that hold only if timers keep their delays.
     pub(super) drifting: BTreeSet<&'static str>,
+    /// The invariants that are left to a search which keeps the order of timers.
+    pub(super) needs_order: Vec<&'static str>,
     /// The monitors of `responds` that open no obligation within the state constraint.
     pub(super) never_opened: Vec<usize>,
     /// Why the remaining invariants are undecided.
@@ -94,14 +97,18 @@ pub(super) fn check_recovery<'a>(
         for cuts in scenario.cuts_of(invariant) {
             let timeouts = case.check(cuts, observer)?;
             longest = longest.zip(timeouts).map(|(one, other)| one.max(other));
-            if case.results.found.len() > found || case.results.stop.is_some() {
+            if case.results.found.len() > found
+                || case.results.stop.is_some()
+                || case.results.needs_order.contains(&invariant.name)
+            {
                 break;
             }
         }
-        // One reason is enough, and a violation needs none.
-        let is_violated = results.found.len() > found;
-        results.unknown.truncate(unknown + usize::from(!is_violated));
-        results.undecided.retain(|run| !is_violated || run.invariant != invariant.name);
+        // One reason is enough. A violation needs none, and another search has its own.
+        let is_open =
+            results.found.len() == found && !results.needs_order.contains(&invariant.name);
+        results.unknown.truncate(unknown + usize::from(is_open));
+        results.undecided.retain(|run| is_open || run.invariant != invariant.name);
         let Some(timeouts) = longest else { continue };
         let bound = match rules.loss(scenario) {
             Some(loss) if rules.is_stability() => RecoveryBound::Stable { loss },
@@ -184,6 +191,10 @@ impl<'a, S: Search<'a>> Case<'_, S> {
             && let Some(omission) = false_claim(search, &mut recovery)
         {
             self.results.unknown.push(omission);
+            return Ok(None);
+        }
+        if witnesses.need_another_order(&result, &mut witness, cuts) {
+            self.results.needs_order.push(name);
             return Ok(None);
         }
         match result {
@@ -270,6 +281,39 @@ impl<'a, S: Search<'a>> Witnesses<'_, S> {
 
     fn state(&self, number: usize) -> SearchState {
         SearchState::after_trace(self.scenario, &self.trace(number)).0
+    }
+
+    /// Whether a search that has ignored the order of timers owes its `result` to that. If not, gives
+    /// the `witness` of a failure the reason that it has with the order kept.
+    fn need_another_order(
+        &self,
+        result: &RecoveryResult,
+        witness: &mut Option<Witness>,
+        cuts: Cuts,
+    ) -> bool {
+        let Witnesses { scenario, prefix, invariant, .. } = *self;
+        if scenario.timer_order != OrderUse::Ignored || !invariant.keeps_order() {
+            return false;
+        }
+        let trace = match (result, &*witness) {
+            (RecoveryResult::Fails(_), Some((_, steps))) => [prefix, steps].concat(),
+            (RecoveryResult::Fails(origin) | RecoveryResult::Undecided { origin, .. }, _) => {
+                self.trace(*origin)
+            }
+            (RecoveryResult::Within(_) | RecoveryResult::Unknown(_), _) => return false,
+        };
+        let scenario = &scenario.observing_order();
+        let (state, _) = SearchState::after_trace(scenario, &trace);
+        if !scenario.depends_on_order(&state.world.nodes) {
+            return false;
+        }
+
+        if let (RecoveryResult::Fails(_), Some((violation, _))) = (result, witness) {
+            let ordered = state.recovery_violation(scenario, Some(invariant.name));
+            return ordered.map(|(ordered, _)| *violation = ordered).is_none();
+        }
+        scenario.has_drifted(&state.world.nodes)
+            || Recovery::new(scenario, invariant, cuts).is_decided_by_delays(Origin::State(&state))
     }
 
     /// Returns the counterexample from the state `start`, if a replay confirms it.

@@ -11,7 +11,7 @@ use rustc_hash::FxBuildHasher;
 use crate::explore::findings::{
     self, Findings, Parent, Search, SearchEnd, Weights, explore_via_waypoints,
 };
-use crate::explore::{Exploration, Limits, SearchStats};
+use crate::explore::{Exploration, Limits, SearchStats, timer_order};
 use crate::observer::Observer;
 use crate::protocol::{Chooser, Protocol, Step};
 use crate::recovery::{Origin, OriginVisitor};
@@ -36,8 +36,14 @@ pub fn explore<P: Protocol>(
     limits: &Limits,
     observer: &mut dyn Observer,
 ) -> Result<Exploration<P>, String> {
-    let explored =
-        explore_via_waypoints::<ReferenceSearch<'_>>(&scenario.erased(), limits, observer)?;
+    let explored = timer_order::explore(
+        &scenario.erased(),
+        limits,
+        observer,
+        &|scenario, limits, observer| {
+            explore_via_waypoints::<ReferenceSearch<'_>>(scenario, limits, observer)
+        },
+    )?;
     Ok(explored.map_steps(typed_steps))
 }
 
@@ -328,10 +334,8 @@ impl ReferenceSearch<'_> {
         }
         let occurrence = step.act.occurrence().expect("only handlers are asked twice");
         second_outbox.choices.chooser = Chooser::Script(step.choices.clone());
-        let panicked = node
-            .make_mut()
-            .try_handle(&self.scenario.protocol, me, occurrence, second_outbox)
-            .err();
+        let panicked =
+            self.scenario.handle_at((me, node.make_mut()), occurrence, second_outbox).err();
         let second = Answer::capture(&node, panicked.as_ref(), second_outbox);
 
         // A panic in a goal is not part of the handler's result.

@@ -84,6 +84,8 @@ pub struct Outbox<P: Protocol> {
     pub(crate) keeps_unsynced: bool,
     /// Whether nodes record their timer delays. If not, they store [`Delay::ANY`].
     pub(crate) keeps_delays: bool,
+    /// Whether a node that starts gets a record of the order of its timers.
+    pub(crate) tracks_order: bool,
     /// The writes that the last crash lost.
     pub(crate) lost: LostWrites,
     /// The scenario's state constraint. Only a transition system reads it.
@@ -113,6 +115,7 @@ impl<P: Protocol> Outbox<P> {
             marks: Vec::new(),
             keeps_unsynced: false,
             keeps_delays: true,
+            tracks_order: false,
             lost: LostWrites::default(),
             constraints: Vec::new(),
             keeps_initial_states: false,

@@ -179,7 +179,8 @@ impl InternedParts<'_> {
             .iter()
             .zip(kept)
             .map(|((_, delay), kept)| kept.map_or(TimerSource::Set(*delay), TimerSource::Kept));
-        let change = TimerChange { node: *node, fired, timers: timers.collect() };
+        let change =
+            TimerChange { node: *node, fired, timers: timers.collect(), order: Vec::new() };
         Some(self.timings.intern_change(change))
     }
 

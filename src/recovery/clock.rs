@@ -5,6 +5,7 @@ use rand_chacha::ChaCha8Rng;
 use crate::protocol::{Delay, Span};
 use crate::recovery::interned::{InternedParts, NodeAction, RecoveryAction};
 use crate::recovery::timing::{TimerChange, TimerModel, TimerSource};
+use crate::util::lists::SharedSort;
 use crate::util::random::between;
 
 /// A schedule may take this many times as long to become stable as it must then stay so.
@@ -58,11 +59,21 @@ impl SampledClock {
             due: sample_delay(rng, Span::ZERO, most, unbounded),
             set_by: None,
         };
-        let timers = (0..parts.scenario.nodes)
+        let mut timers: Vec<Vec<_>> = (0..parts.scenario.nodes)
             .map(|node| {
                 parts.node(key, node).timers.iter().map(|(_, delay)| running(delay.most)).collect()
             })
             .collect();
+
+        // The order is transitive, so the timers with fewer predecessors come first.
+        let mut order = parts.timings.order(key[parts.timing_index()]).to_vec();
+        let pairs = order.clone();
+        order.shared_sort_by_key(|pair| pairs.iter().filter(|other| other.1 == pair.0).count());
+        let mut all = Vec::from_iter(timers.iter_mut().flatten());
+        for (first, second) in order {
+            all[second].due = all[second].due.max(all[first].due + 1);
+        }
+
         Some(SampledClock {
             now: 0,
             required,

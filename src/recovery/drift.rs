@@ -4,11 +4,13 @@ use std::collections::BTreeSet;
 
 use splitbrain_invariants::interrupt;
 
-use crate::recovery::interned::{InFlightFate, Key, NodeAction, WorldStep};
+use crate::protocol::Protocol;
+use crate::recovery::interned::{InFlightFate, InternedParts, Key, NodeAction, WorldStep};
 use crate::recovery::timing::TimerModel;
 use crate::recovery::{
     FIRST_ANALYSIS, Origin, OriginResult, OriginVisitor, Recovery, RecoverySize, UNDECIDED_STATES,
 };
+use crate::system::untyped::AnyStep;
 
 /// The most rounds of a loop that are followed. Timers with similar periods keep their order for many.
 const MAX_ROUNDS: usize = 10_000;
@@ -28,12 +30,21 @@ struct TimedStep {
     action: NodeAction,
     /// The id of its change to the timers, if there is one.
     timers: Option<u32>,
+    choices: Vec<u32>,
+    has_samples: bool,
 }
 
 impl Schedule {
     pub(super) fn push(&mut self, before: Key, step: &WorldStep) {
         let action = (step.node, step.action);
-        self.steps.push(TimedStep { before, action, timers: step.timers });
+        let WorldStep { timers, has_samples, .. } = *step;
+        self.steps.push(TimedStep {
+            before,
+            action,
+            timers,
+            choices: step.choices.clone(),
+            has_samples,
+        });
     }
 
     pub(super) fn len(&self) -> usize {
@@ -53,13 +64,24 @@ impl Schedule {
     pub(super) fn repeat_from(&mut self, first: usize) {
         self.loop_start = Some(first);
     }
+
+    /// Returns the first state and the steps of its loop, if one of those takes a sample.
+    pub(super) fn sampling_loop(&self, parts: &InternedParts<'_>) -> Option<(&Key, Vec<AnyStep>)> {
+        let cycle = &self.steps[self.loop_start?..];
+        let step = |TimedStep { before, action: (node, action), choices, .. }: &TimedStep| {
+            Some(AnyStep { choices: choices.clone(), ..parts.step_of(before[*node], *action)? })
+        };
+        let has_samples = cycle.iter().any(|step| step.has_samples);
+        has_samples.then(|| (&cycle[0].before, cycle.iter().filter_map(step).collect()))
+    }
 }
 
 impl Recovery<'_> {
     /// Returns whether the current model of timers has runs that do not count.
     pub(crate) fn has_ignored_drift(&self) -> bool {
         let parts = &self.graph.parts;
-        parts.timings.model() == TimerModel::Counted && parts.rules.ignores_drift(parts.scenario)
+        parts.timings.model() == TimerModel::Counted
+            && parts.scenario.ignores_drift(self.graph.invariant)
     }
 
     /// Returns whether a run that does not recover may owe that to drift. It does not if it keeps the
@@ -67,21 +89,32 @@ impl Recovery<'_> {
     /// order ends after about `max` states.
     ///
     /// This discards the states of the graph.
-    pub(super) fn may_need_drift(&mut self, run: &Schedule, max: usize) -> bool {
+    pub(super) fn may_need_drift(
+        &mut self,
+        run: &Schedule,
+        origin: Origin<'_>,
+        max: usize,
+    ) -> bool {
         self.has_ignored_drift()
-            && self.first_early_timeout(run).is_some_and(|state| self.may_recover(state, max))
+            && self
+                .first_early_timeout(run, origin)
+                .is_some_and(|state| self.may_recover(state, max))
     }
 
     /// Returns the first state in which the run fires a timer although another is due before it.
-    pub(super) fn first_early_timeout<'r>(&mut self, run: &'r Schedule) -> Option<&'r Key> {
+    pub(super) fn first_early_timeout<'r>(
+        &mut self,
+        run: &'r Schedule,
+        origin: Origin<'_>,
+    ) -> Option<&'r Key> {
         self.graph.restart(TimerModel::Exact);
         let parts = &mut self.graph.parts;
-        let mut timing = parts.initial_timing(run.state(0)?);
+        let mut timing = parts.initial_timing(run.state(0)?, origin);
         let (prefix, cycle) = run.steps.split_at(run.loop_start.unwrap_or(run.len()));
 
         let mut seen = BTreeSet::new();
         for steps in std::iter::once(prefix).chain(std::iter::repeat_n(cycle, MAX_ROUNDS)) {
-            for TimedStep { before, action, timers } in steps {
+            for TimedStep { before, action, timers, .. } in steps {
                 interrupt::poll();
                 let mut key = before.clone();
                 key[parts.timing_index()] = timing;
@@ -125,8 +158,7 @@ impl Recovery<'_> {
 
     /// Whether a small search shows that every run from `origin` recovers if timers keep their delays.
     pub(super) fn passes_without_drift(&mut self, origin: Origin<'_>) -> bool {
-        let parts = &self.graph.parts;
-        if !parts.rules.has_drift(parts.scenario) {
+        if self.graph.parts.scenario.protocol.as_transitions().is_some() {
             return false;
         }
         // The limits of the search depend on the delays that are known.

@@ -28,6 +28,12 @@ pub(crate) fn sample_failure(
     max: usize,
 ) -> Result<Option<FailingRun>, Undecided> {
     let mut result = Ok(None);
+    if let Origin::World(world, _) = origin
+        && invariant.keeps_order()
+        && scenario.has_drifted(&world.nodes)
+    {
+        return result;
+    }
     for &cuts in cases {
         match Recovery::new(scenario, invariant, cuts).sample_failure(origin, max) {
             Ok(None) => {}
@@ -125,8 +131,8 @@ impl SearchState {
         matches!(result, Ok(OriginResult::Fails { is_unrecoverable: true, .. }))
     }
 
-    /// Whether the system recovers from here if its timers keep their delays, although `recovers` or
-    /// `responds` is violated.
+    /// Whether the system recovers from here if its timers keep their delays, although a run with
+    /// drift does not.
     pub(crate) fn recovers_without_drift(
         &self,
         scenario: &AnyScenario,
@@ -143,14 +149,18 @@ impl SearchState {
     }
 
     /// Returns the cuts under which the system must recover from here. There are none if the invariant
-    /// is not about recovery.
+    /// is not about recovery, or needs the order of timers that the way here has broken.
     pub(crate) fn viable_cuts(
         &self,
         scenario: &AnyScenario,
         invariant: &AnyInvariant,
     ) -> Vec<Cuts> {
-        let mut cases =
-            if self.panicked.is_none() { scenario.cuts_of(invariant) } else { Vec::new() };
+        if self.panicked.is_some()
+            || invariant.keeps_order() && scenario.has_drifted(&self.world.nodes)
+        {
+            return Vec::new();
+        }
+        let mut cases = scenario.cuts_of(invariant);
         cases.retain(|cuts| scenario.is_viable(*cuts, |node| self.world.nodes[node].up));
         cases
     }

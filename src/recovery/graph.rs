@@ -88,7 +88,7 @@ pub(super) struct Graph<'a> {
     /// Without it, states are taken from the frontier one at a time.
     pub(super) batching: Option<Batching>,
     pub(super) parts: InternedParts<'a>,
-    invariant: &'a AnyInvariant,
+    pub(super) invariant: &'a AnyInvariant,
     /// The distinct inputs of the invariant: tuples of nodes, or sets of open obligations.
     pub(super) inputs: KeySet,
     /// By input: what the invariant says, and the fewest timeouts after which a state had it.
@@ -119,6 +119,10 @@ pub(super) struct Graph<'a> {
     pub(super) cut_off: Option<(CutOff, u32)>,
     /// The states in which a handler panics, with its message.
     pub(super) panics: BTreeMap<u32, Reason>,
+    /// A state on a loop that does not repeat with random samples.
+    pub(super) zero_loop: Option<u32>,
+    /// Once there is such a loop, by state: whether a step from it takes a sample.
+    pub(super) is_sampling: Vec<bool>,
     /// A buffer for one packed key.
     words: Vec<u32>,
 }
@@ -157,6 +161,8 @@ impl<'a> Graph<'a> {
             expanded: 0,
             cut_off: None,
             panics: BTreeMap::new(),
+            zero_loop: None,
+            is_sampling: Vec::new(),
             words: Vec::new(),
         }
     }
@@ -179,6 +185,8 @@ impl<'a> Graph<'a> {
         self.is_merged.clear();
         self.absolute.clear();
         self.panics.clear();
+        self.zero_loop = None;
+        self.is_sampling.clear();
         self.expanded = 0;
         self.statuses.clear();
         self.cut_off = None;
@@ -625,6 +633,13 @@ impl<'a> Graph<'a> {
     pub(super) fn edges(&self, world: u32) -> &[Edge] {
         let Range { start, end } = self.ranges[world as usize];
         self.edges.get(start as usize..end as usize).unwrap_or_default()
+    }
+
+    /// Returns the steps from a state that count for loops, or `None` if they are unknown or do not.
+    #[inline]
+    pub(super) fn repeatable_edges(&self, world: u32) -> Option<&[Edge]> {
+        let is_sampling = self.is_sampling.get(world as usize) == Some(&true);
+        (self.is_expanded(world) && !is_sampling).then(|| self.edges(world))
     }
 
     /// Whether a run can end in a state without having recovered: no step is enabled, or a handler

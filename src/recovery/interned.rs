@@ -130,6 +130,8 @@ pub(super) struct WorldStep {
     pub(super) before: u32,
     pub(super) action: RecoveryAction,
     pub(super) choices: Vec<u32>,
+    /// Whether some of those are samples.
+    pub(super) has_samples: bool,
     /// The id of its change to the timers, if there is one.
     pub(super) timers: Option<u32>,
     /// The obsolete messages that are delivered right after it.
@@ -172,6 +174,8 @@ pub(super) enum Obligation {
 pub(crate) struct InternedParts<'a> {
     pub(super) scenario: &'a AnyScenario,
     pub(super) rules: RecoveryRules,
+    /// Whether the timers of an origin keep their order, if it has one.
+    pub(super) keeps_order: bool,
     pub(super) cuts: Cuts,
     pub(super) nodes: IndexSet<(NodeId, Shared<AnyNode>), FxBuildHasher>,
     pub(super) messages: IndexSet<InFlight, FxBuildHasher>,
@@ -213,6 +217,7 @@ impl<'a> InternedParts<'a> {
         InternedParts {
             scenario,
             rules,
+            keeps_order: invariant.keeps_order(),
             cuts,
             nodes: IndexSet::default(),
             messages: IndexSet::default(),
@@ -249,9 +254,13 @@ impl<'a> InternedParts<'a> {
             + self.obsolete.known.bytes()
     }
 
-    /// Returns the id of a local state. The timers that stand for faults are removed.
+    /// Returns the id of a local state. The timers that stand for faults are removed, and so is the
+    /// order of the others, which is a part of the timing.
     pub(crate) fn intern_node(&mut self, me: NodeId, node: &Shared<AnyNode>) -> u32 {
         let mut node = node.clone();
+        if node.state.enforced_order().is_some() {
+            node.make_mut().state.order = None;
+        }
         let scenario = self.scenario;
         if scenario.protocol.byzantine_nodes().is_some() || scenario.has_connections() {
             let AnyNode { state, timers, .. } = node.make_mut();
@@ -506,8 +515,21 @@ impl<'a> InternedParts<'a> {
         }
         let choices = outcome.choices.clone();
         let panicked = outcome.panicked.clone();
-        let (before, timers) = (key[node], outcome.timers);
-        (WorldStep { node, before, action, choices, timers, flushed, cut, panicked }, next)
+        let (before, timers, has_samples) = (key[node], outcome.timers, outcome.has_samples);
+        (
+            WorldStep {
+                node,
+                before,
+                action,
+                choices,
+                has_samples,
+                timers,
+                flushed,
+                cut,
+                panicked,
+            },
+            next,
+        )
     }
 
     /// Returns the timing after an action that makes this `change` to the timers.

@@ -9,6 +9,7 @@ use crate::recovery::fairness::{Cycles, LoopFairness};
 use crate::recovery::graph::Graph;
 use crate::recovery::interned::{Key, RecoveryAction, WorldStep};
 use crate::recovery::loops::{LoopSummary, Recoverability, components_within};
+use crate::recovery::random_loops::NEEDS_ZERO;
 use crate::recovery::terms::PartId;
 use crate::recovery::timing::TimerModel;
 use crate::scenario::failure::{Loss, Unrecovering};
@@ -227,10 +228,34 @@ pub(super) struct Analysis {
 }
 
 impl Analysis {
+    /// Like [`new`](Self::new). But if the loop of the shortest run does not repeat with random samples,
+    /// only the loops without any samples count.
+    pub(super) fn confirmed(graph: &mut Graph<'_>) -> Analysis {
+        if graph.zero_loop.is_none() {
+            let analysis = Analysis::new(graph);
+            let lasso = analysis.lasso.as_ref().filter(|_| graph.parts.has_samples);
+            let Some((lasso, first)) = lasso.and_then(|it| Some((it, it.cycle().next()?))) else {
+                return analysis;
+            };
+            let (_, schedule) =
+                lasso.run(graph, &analysis.summary, graph.worlds.key(lasso.worlds[0].0));
+            if !graph.needs_fixed_samples(&schedule) {
+                return analysis;
+            }
+            graph.zero_loop = Some(first);
+        }
+
+        let worlds = 0..graph.worlds.len() as u32;
+        let samples =
+            |world| graph.is_expanded(world) && graph.parts.may_sample(&graph.worlds.key(world));
+        graph.is_sampling = worlds.map(samples).collect();
+        Analysis::new(graph)
+    }
+
     pub(super) fn new(graph: &mut Graph<'_>) -> Analysis {
         let mut summary = LoopSummary::new(graph);
         let mut livelocks = Vec::new();
-        let mut undecided = None;
+        let mut undecided = graph.zero_loop.map(|world| (NEEDS_ZERO, world));
         let may_starve = graph.parts.may_starve();
         let mut components = summary.looping_components(graph.parts.has_deferred() || may_starve);
         if graph.parts.terms.merged_wrongly() {

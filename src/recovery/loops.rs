@@ -46,10 +46,11 @@ impl LoopSummary {
         let summarize = |members: &[u32], scc: &[u32]| {
             let mut own = Component::default();
             for &world in members {
-                if !graph.is_expanded(world) || graph.holds_in(world) {
+                let edges = graph.repeatable_edges(world);
+                if edges.is_none() || graph.holds_in(world) {
                     own.recoverability = own.recoverability.max(Recoverability::Unknown);
                 }
-                for edge in graph.edges(world) {
+                for edge in edges.unwrap_or_default() {
                     // The successors of a component come before it, so only its own is missing.
                     let component = |to: u32| components.get(scc[to as usize] as usize);
                     if let Some(next) = edge.to().map_or(Some(&recovered), component) {
@@ -63,7 +64,8 @@ impl LoopSummary {
             }
             components.push(own);
         };
-        let scc = find_sccs(graph.worlds.len(), |world| graph.edges(world), summarize);
+        let edges = |world| graph.repeatable_edges(world).unwrap_or_default();
+        let scc = find_sccs(graph.worlds.len(), edges, summarize);
         LoopSummary { scc, components }
     }
 

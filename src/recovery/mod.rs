@@ -13,7 +13,7 @@
 //! - no connection is reset, Byzantine nodes are silent, and a perfect failure detector keeps reporting;
 //! - with TCP, a send to a node that stays down or cut off fails, after any delay;
 //! - a timer fires only when no message can be delivered and no node has to restart;
-//! - timers keep their declared delays.
+//! - timers keep their declared delays, and the order that they have in the state in which faults stop.
 //!
 //! A run that ends or loops fairly among the states that have not recovered is a violation. If
 //! there is none, the longest path gives the number of timeouts that recovery takes.
@@ -40,6 +40,7 @@
 //! - `acyclic` is tried first, and proves the common case without storing edges;
 //! - `lookahead` computes steps in batches, and `tables` has the hash tables;
 //! - `lasso` extracts a run, and `growth` names what keeps an undecided one from looping;
+//! - `random_loops` repeats a loop with random samples;
 //! - `losses` adds the steps that lose messages to such a run;
 //! - `sampling` replaces the search in simulation, and `clock` samples its delays;
 //! - `from_state` checks a single state under each combination of cuts.
@@ -60,6 +61,7 @@ mod losses;
 mod obsolete;
 mod origins;
 mod outages;
+mod random_loops;
 mod reports;
 mod responses;
 mod sampling;
@@ -277,9 +279,11 @@ impl<'a> Recovery<'a> {
         let (first, schedule) = self.search_once_from(model, cases, origin, max)?;
         let is_suspect = match first {
             OriginResult::Recovers => false,
-            OriginResult::Fails { .. } => self.may_need_drift(&schedule, max),
+            OriginResult::Fails { .. } => self.may_need_drift(&schedule, origin, max),
             OriginResult::Undecided(_) => {
-                self.has_ignored_drift() && self.first_early_timeout(&schedule).is_some()
+                self.has_ignored_drift()
+                    && (self.graph.zero_loop.is_some()
+                        || self.first_early_timeout(&schedule, origin).is_some())
             }
         };
         if !is_suspect {
@@ -405,7 +409,7 @@ impl<'a> Recovery<'a> {
                     outcome @ Sample::CutOff(..) => result = Sampled { outcome, samples, ..result },
                     Sample::Fails(run, schedule) => {
                         let run = self.with_drops(run, origin, fate);
-                        if self.may_need_drift(&schedule, DRIFT_STATES) {
+                        if self.may_need_drift(&schedule, origin, DRIFT_STATES) {
                             (drifting, result.has_drifted) = (Some(Box::new(run)), true);
                             break;
                         }

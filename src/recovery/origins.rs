@@ -9,8 +9,10 @@ use crate::protocol::{Links, NodeId};
 use crate::recovery::interned::{InFlightFate, InternedParts, Key, RecoveryAction};
 use crate::recovery::tables::PairMap;
 use crate::recovery::timing::{NO_TIMERS, TimerChange, TimerSource};
+use crate::scenario::recovery::OrderUse;
 use crate::system::SearchState;
-use crate::system::untyped::{AnyWatch, AnyWorld};
+use crate::system::timer_order::TimerOrder;
+use crate::system::untyped::{AnyWatch, AnyWorld, Value};
 
 /// A state in which faults stop.
 #[derive(Clone, Copy)]
@@ -56,6 +58,8 @@ pub(super) struct OriginCache {
     obligations: Vec<Option<u32>>,
     /// By local state: the change that adds its timers.
     timers: Vec<Option<u32>>,
+    /// By slot and local state: the same, with the order of those timers.
+    ordered: PairMap,
     /// By local state and message: 1 if the protocol claims that the message is obsolete.
     obsolete: PairMap,
     /// By local state and message on a set link: `ALWAYS`, or the index in `replies` of the messages
@@ -159,7 +163,7 @@ impl InternedParts<'_> {
             self.record_backlogs(key, &messages);
         }
 
-        let timing = self.initial_timing(key);
+        let timing = self.initial_timing(key, origin);
         key.push(timing);
         if let Origin::Interned(state) = origin {
             return key.extend(self.in_flight(state));
@@ -184,23 +188,48 @@ impl InternedParts<'_> {
         self.origins.messages = messages;
     }
 
-    /// Returns the timing in which each timer of a state may have any part of its delay left.
+    /// Returns the timing of a state in which faults stop. Each timer may have any part of its delay
+    /// left, within the order that it has in `origin`.
     #[inline]
-    pub(super) fn initial_timing(&mut self, key: &[u32]) -> u32 {
+    pub(super) fn initial_timing(&mut self, key: &[u32], origin: Origin<'_>) -> u32 {
+        let has_order = self.keeps_order && self.scenario.timer_order != OrderUse::Ignored;
         let mut timing = NO_TIMERS;
-        for &node in &key[..self.scenario.nodes] {
-            let change = *entry(&mut self.origins.timers, node as usize).get_or_insert_with(|| {
-                let (me, node) = &self.nodes[node as usize];
-                let timers = node.timers.iter().map(|(_, delay)| TimerSource::Running(*delay));
-                self.timings.intern_change(TimerChange {
-                    node: *me,
-                    fired: None,
-                    timers: timers.collect(),
-                })
-            });
+        for (index, &node) in key[..self.scenario.nodes].iter().enumerate() {
+            let change = match origin {
+                Origin::World(world, _) | Origin::State(SearchState { world, .. }) if has_order => {
+                    self.running_timers(node, world.nodes[index].state.order.as_deref())
+                }
+                Origin::Packed { slots, unpack, .. } if has_order => {
+                    let known = self.origins.ordered.get(slots[index], node);
+                    known.unwrap_or_else(|| {
+                        let order = unpack().world.nodes[index].state.order.clone();
+                        let change = self.running_timers(node, order.as_deref());
+                        self.origins.ordered.insert(slots[index], node, change)
+                    })
+                }
+                _ => self.running_timers(node, None),
+            };
             timing = self.timings.after(timing, change, &[]);
         }
         timing
+    }
+
+    /// Returns the id of the change that adds the timers of a local state, in this order.
+    #[inline]
+    fn running_timers(&mut self, node: u32, order: Option<&TimerOrder<Value>>) -> u32 {
+        let (me, local) = &self.nodes[node as usize];
+        let mut intern = |order| {
+            let timers = local.timers.iter().map(|(_, delay)| TimerSource::Running(*delay));
+            let timers = timers.collect();
+            self.timings.intern_change(TimerChange { node: *me, fired: None, timers, order })
+        };
+        let Some(order) = order else {
+            let known = entry(&mut self.origins.timers, node as usize);
+            return *known.get_or_insert_with(|| intern(Vec::new()));
+        };
+        let index = |timer| local.timers.iter().position(|(other, _)| other == timer);
+        let pairs = order.pairs().filter_map(|(first, second)| index(first).zip(index(second)));
+        intern(pairs.collect())
     }
 
     fn add_messages(&mut self, origin: Origin<'_>, messages: &mut Vec<u32>) {

@@ -46,17 +46,15 @@ pub(super) fn sample(graph: &mut Graph<'_>, first: &Key, samples: HandlerSamples
     }
 
     for run in 0..SAMPLES {
-        if graph.parts.timings.model() == TimerModel::Exact {
-            // Zones are costly, and only needed to find the loop of a schedule that does not pass.
-            let mut first = first.clone();
-            first[graph.parts.timing_index()] = UNTRACKED;
-            if matches!(sample_one(graph, &first, run, samples), Sample::Recovers) {
-                continue;
-            }
+        // Zones are costly, and only needed to find the loop of a schedule that does not pass.
+        if graph.parts.timings.model() == TimerModel::Exact
+            && matches!(sample_one(graph, first, run, samples, false), Sample::Recovers)
+        {
+            continue;
         }
-        let mut sampled = sample_one(graph, first, run, samples);
+        let mut sampled = sample_one(graph, first, run, samples, true);
         while graph.parts.terms.take_invalidated() {
-            sampled = sample_one(graph, first, run, samples);
+            sampled = sample_one(graph, first, run, samples, true);
         }
         match sampled {
             Sample::Recovers => {}
@@ -73,7 +71,13 @@ fn only_confirms(graph: &Graph<'_>) -> bool {
     graph.parts.timings.model() != TimerModel::first(graph.parts.rules)
 }
 
-fn sample_one(graph: &mut Graph<'_>, first: &Key, run: u64, samples: HandlerSamples) -> Sample {
+fn sample_one(
+    graph: &mut Graph<'_>,
+    first: &Key,
+    run: u64,
+    samples: HandlerSamples,
+    finds_loops: bool,
+) -> Sample {
     // Simulated clusters are larger than explored ones, so the limits apply to each node.
     let config = graph.config;
     let nodes = graph.parts.scenario.nodes;
@@ -91,7 +95,9 @@ fn sample_one(graph: &mut Graph<'_>, first: &Key, run: u64, samples: HandlerSamp
     // The last step that may have depended on the absolute values of terms.
     let mut absolute = None;
     let mut clock = SampledClock::new(&graph.parts, first, &mut rng);
-    let finds_loops = first[graph.parts.timing_index()] != UNTRACKED;
+    if !finds_loops {
+        current[graph.parts.timing_index()] = UNTRACKED;
+    }
     let mut live = vec![None; nodes];
     let mut schedule = Schedule::default();
     // By report: the number of steps before it was last repeated, or would have had no effect.
@@ -167,12 +173,15 @@ fn sample_one(graph: &mut Graph<'_>, first: &Key, run: u64, samples: HandlerSamp
                 && clock.as_ref().is_none_or(|clock| clock.are_set_since(before))
                 && let Some((_, failed)) = failed.filter(|(steps, _)| *steps >= before)
             {
+                schedule.repeat_from(index);
+                if graph.needs_fixed_samples(&schedule) {
+                    return Sample::Recovers;
+                }
                 if schedule.state(index) != Some(&current) {
                     graph.check_higher_terms(&schedule.states_from(index));
                 }
                 let run = ending(steps, graph.reason(schedule.state(failed).unwrap_or(&current)));
                 let relapses = held >= Some(before);
-                schedule.repeat_from(index);
                 let run = FailingRun { loop_start: Some(before), relapses, ..run };
                 return Sample::Fails(run, schedule);
             }

@@ -248,7 +248,7 @@ impl Recovery<'_> {
         graph.set_origins(origins, fate, limit)?;
         loop {
             graph.expand(graph.expanded.max(FIRST_ANALYSIS), limit)?;
-            let analysis = Analysis::new(graph);
+            let analysis = Analysis::confirmed(graph);
             if let Some(lasso) = &analysis.lasso
                 && !graph.parts.terms.merged_wrongly()
             {

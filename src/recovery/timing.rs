@@ -1,5 +1,7 @@
 //! What a state records about its timers, and which of them may fire.
 
+use std::mem::take;
+
 use indexmap::IndexSet;
 use rustc_hash::FxBuildHasher;
 
@@ -57,6 +59,8 @@ pub(super) struct TimerChange {
     /// The index of the timer that fires.
     pub(super) fired: Option<u32>,
     pub(super) timers: Vec<TimerSource>,
+    /// When faults stop: the pairs of indices of which the first timer fires before the second.
+    pub(super) order: Vec<(usize, usize)>,
 }
 
 impl TimerChange {
@@ -76,12 +80,22 @@ struct Timing {
     /// microseconds by which timer `i` may be due after timer `j`. The last position stands for the
     /// present. [`order_after`] describes the other matrix.
     values: Box<[i64]>,
+    /// The pairs of positions that were in this order when faults stopped, and are both still set.
+    order: Box<[(usize, usize)]>,
 }
 
 impl Timing {
     fn bound(&self, later: usize, earlier: usize) -> i64 {
         self.values[later * (self.owners.len() + 1) + earlier]
     }
+}
+
+/// The timings of a search that is [suspended](Timings::suspend).
+pub(super) struct Suspended {
+    model: TimerModel,
+    timings: IndexSet<Timing, FxBuildHasher>,
+    results: PairMap,
+    value_bytes: usize,
 }
 
 /// The interned timings, and the cached results of changing them.
@@ -120,9 +134,29 @@ impl Timings {
     pub(super) fn set_model(&mut self, model: TimerModel) {
         let values = vec![0; usize::from(model == TimerModel::Exact)].into();
         self.model = model;
-        self.timings = IndexSet::from_iter([Timing { owners: Box::default(), values }]);
+        self.timings =
+            IndexSet::from_iter([Timing { owners: Box::default(), values, order: Box::default() }]);
         self.results = PairMap::default();
         self.value_bytes = 0;
+    }
+
+    /// Like [`set_model`](Self::set_model), but returns the timings for [`resume`](Self::resume).
+    pub(super) fn suspend(&mut self, model: TimerModel) -> Suspended {
+        let (timings, results) = (take(&mut self.timings), take(&mut self.results));
+        let suspended =
+            Suspended { model: self.model, timings, results, value_bytes: self.value_bytes };
+        self.set_model(model);
+        suspended
+    }
+
+    pub(super) fn resume(&mut self, Suspended { model, timings, results, value_bytes }: Suspended) {
+        (self.model, self.timings, self.results, self.value_bytes) =
+            (model, timings, results, value_bytes);
+    }
+
+    /// Returns the pairs of positions that must still fire in the order that they had when faults stopped.
+    pub(super) fn order(&self, timing: u32) -> &[(usize, usize)] {
+        &self.timings[timing as usize].order
     }
 
     /// Whether a loop of timeouts can pass over another timer forever.
@@ -181,7 +215,7 @@ impl Timings {
 
     fn apply(&mut self, timing: u32, change: u32, held: &[(usize, Delay)]) -> u32 {
         let before = &self.timings[timing as usize];
-        let TimerChange { node, fired, timers } = self.change(change);
+        let TimerChange { node, fired, timers, order } = self.change(change);
         let first = before.owners.partition_point(|owner| owner < node);
         let own = first..before.owners.partition_point(|owner| owner <= node);
         let kept = |position: usize| match held.iter().find(|held| held.0 == position) {
@@ -196,7 +230,7 @@ impl Timings {
         sources.extend((own.end..before.owners.len()).map(kept));
         let owners =
             [&before.owners[..first], &vec![*node; timers.len()], &before.owners[own.end..]];
-        let values = match self.model {
+        let mut values = match self.model {
             TimerModel::Exact => {
                 zone_after(before, fired.map(|index| first + index as usize), &sources, held)
             }
@@ -212,7 +246,23 @@ impl Timings {
                 sources.iter().map(age).collect()
             }
         };
-        self.intern(Timing { owners: owners.concat().into(), values })
+
+        let moved = |old: usize| match old.checked_sub(own.end) {
+            _ if old < first => Some(old),
+            Some(later) => Some(first + timers.len() + later),
+            None => {
+                let kept = TimerSource::Kept((old - first) as u32);
+                Some(first + timers.iter().position(|source| *source == kept)?)
+            }
+        };
+        let kept = before.order.iter().filter_map(|pair| moved(pair.0).zip(moved(pair.1)));
+        let added = order.iter().map(|pair| (first + pair.0, first + pair.1));
+        if self.model == TimerModel::Exact {
+            // A paused node may find both overdue. The other bounds stay tight.
+            added.clone().for_each(|pair| values[pair.0 * (sources.len() + 1) + pair.1] = 0);
+        }
+        let order = kept.chain(added).collect();
+        self.intern(Timing { owners: owners.concat().into(), values, order })
     }
 
     fn intern(&mut self, timing: Timing) -> u32 {
@@ -235,7 +285,7 @@ impl Timings {
             let earliest = (0..count).map(|row| zone.bound(row, column)).min();
             values[count * (count + 1) + column] = earliest.expect("a timer");
         }
-        self.intern(Timing { owners: zone.owners.clone(), values })
+        self.intern(Timing { owners: zone.owners.clone(), values, order: zone.order.clone() })
     }
 
     /// Whether a timer has reached the limit of its overtake count.
@@ -257,6 +307,9 @@ impl Timings {
         second: (usize, Delay),
     ) -> bool {
         let timing = &self.timings[timing as usize];
+        if timing.order.contains(&(first.0, second.0)) {
+            return true;
+        }
         if self.model != TimerModel::Counted {
             return timing.bound(first.0, second.0) < 0;
         }

@@ -12,9 +12,11 @@ use crate::simulate::plan::injectable::fault_notes;
 use crate::simulate::plan::traits::RunTraits;
 use crate::simulate::run::clock::clamped_clocks;
 use crate::simulate::{Campaign, Failure, Plans, RunId, Simulation, TimedFault};
+use crate::system::timer_order::{EarlyTimeout, first_out_of_order};
 use crate::system::untested::caveats;
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
 use crate::system::{CheckedBy, SearchState};
+use crate::util::shape::simplified_debug;
 
 /// Returns the facts of an exploration.
 pub(crate) fn explored_facts(scenario: &AnyScenario, explored: &Exploration) -> Facts {
@@ -25,6 +27,7 @@ pub(crate) fn explored_facts(scenario: &AnyScenario, explored: &Exploration) -> 
 
     let drift = |found: &Found| drift_note(scenario, &found.invariant, &found.trace);
     facts.notes.extend(explored.found.iter().filter_map(drift));
+    facts.notes.extend(explored.found.iter().filter_map(|found| order_note(scenario, found)));
 
     facts.omitted.clone_from(&explored.evidence.omitted);
     if !matches!(explored.verdict, Verdict::Holds { .. } | Verdict::Inconclusive { .. }) {
@@ -164,12 +167,29 @@ pub(crate) fn drift_note(
     invariant: &str,
     trace: &[AnyStep],
 ) -> Option<Note> {
+    let despite_drift = scenario.find_invariant(invariant)?.despite_drift;
+    let scenario = &scenario.without_drift(invariant)?;
     let invariant = scenario.find_invariant(invariant)?;
-    invariant.recovery_rules().filter(|rules| !rules.ignores_drift(scenario))?;
     let (state, _) = SearchState::after_trace(scenario, trace);
-    state
-        .recovers_without_drift(scenario, invariant)
-        .then_some(Note::DriftingTimers(invariant.name))
+    let nodes = &state.world.nodes;
+    let needs_drift = scenario.has_drifted(nodes)
+        || (despite_drift || scenario.depends_on_order(nodes))
+            && state.recovers_without_drift(scenario, invariant);
+    needs_drift.then_some(Note::DriftingTimers(invariant.name))
+}
+
+/// Returns a note if the trace of a safety violation breaks the order of a node's timers.
+fn order_note(scenario: &AnyScenario, found: &Found) -> Option<Note> {
+    if scenario.find_invariant(&found.invariant).is_some_and(|it| it.is_liveness()) {
+        return None;
+    }
+    let EarlyTimeout { node, timer, overtaken } = first_out_of_order(scenario, &found.trace)?;
+    Some(Note::TimersOutOfOrder {
+        invariant: found.invariant.clone(),
+        node: scenario.node_name(node),
+        timer: scenario.with_node_names(&simplified_debug(&timer)),
+        overtaken: scenario.with_node_names(&simplified_debug(&overtaken)),
+    })
 }
 
 /// Names the long pause of a failing run, because no step of its trace shows that.

@@ -255,7 +255,8 @@ impl<P: Protocol> Scenario<P> {
             })
     }
 
-    /// Whether a search fires a timer that is set at `me`, as far as its connections decide that.
+    /// Whether a search fires a timer that is set at `me`, as far as its connections and the order of
+    /// its timers decide that.
     /// `mailbox` yields the sender and the content of each message in flight to `me`.
     pub(crate) fn offers_timer<'m>(
         &self,
@@ -263,6 +264,9 @@ impl<P: Protocol> Scenario<P> {
         timer: &P::Timer,
         mailbox: impl Iterator<Item = (NodeId, &'m P::Message)>,
     ) -> bool {
+        if self.is_out_of_order(state, timer) {
+            return false;
+        }
         self.connection_fault(timer).is_none_or(|(fault, peer)| {
             let is_useful = match fault {
                 ConnectionFault::Accept => self.faults.crashes > 0 && self.can_crash(me),

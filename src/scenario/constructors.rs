@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::protocol::{Links, Protocol, Transitions};
+use crate::scenario::recovery::OrderUse;
 use crate::scenario::{Clocks, FaultKinds, Faults, Scenario, SimulationConfig};
 
 /// # Creating a scenario
@@ -27,6 +28,7 @@ impl<P: Protocol> Scenario<P> {
             names: Vec::new(),
             links: Links::Unordered,
             keeps_timer_delays: false,
+            timer_order: OrderUse::Observed,
             timers: Vec::new(),
             timing_assumptions: Vec::new(),
             scripts: Vec::new(),

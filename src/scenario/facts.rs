@@ -59,6 +59,8 @@ pub struct Facts {
     pub(crate) known: Vec<Violation>,
     /// The omissions of recovery that a limit or the observer has caused, and not an undecided run.
     pub(crate) stopped_recovery: Vec<Omission>,
+    /// The invariants that a search has left open, because their failure needs timers out of order.
+    pub(crate) needs_order: Vec<&'static str>,
 }
 
 /// How far a check got with a property.
@@ -316,8 +318,7 @@ pub enum Note {
     NeverAccepted { client: ClientId, first: usize, inputs: Vec<String> },
     /// Liveness was not checked with a node that stays down, because the scenario has restarts.
     NodesRestart,
-    /// After faults stop in the counterexample of this invariant, no run fails in which timers keep
-    /// their declared delays.
+    /// The counterexample of this liveness property fails only if timers drift from their delays.
     DriftingTimers(&'static str),
     /// Simulated runs set timers of these kinds, but none fired. A kind is the name of a variant, or
     /// empty if the timer has none.
@@ -366,6 +367,10 @@ pub enum Note {
     /// This invariant holds if timers keep their declared delays, but a run in which they drift does
     /// not recover.
     ReliesOnDelays(&'static str),
+    /// In the counterexample of this safety property, a `timer` of the `node` with this name fires
+    /// although `overtaken` is due before it.
+    #[non_exhaustive]
+    TimersOutOfOrder { invariant: String, node: String, timer: String, overtaken: String },
 }
 
 /// The most inputs whose values a note shows.
@@ -409,10 +414,13 @@ impl fmt::Display for Note {
                 "runs beyond RecoveryConfig::overtaken recover too, but may take more timeouts",
             ),
             Note::NodesRestart => f.write_str("liveness assumes that every node restarts"),
-            Note::DriftingTimers(name) => write!(
+            Note::DriftingTimers(name) => {
+                write!(f, "this run violates `{name}` only if timers drift from their delays")
+            }
+            Note::TimersOutOfOrder { invariant, node, timer, overtaken } => write!(
                 f,
-                "this run violates `{name}` only if timers drift from their delays after faults \
-                 stop, as RecoveryConfig::overtaken allows"
+                "this trace needs the timer `{timer}` of {node} to fire before \
+                 `{overtaken}`, which is due earlier; `{invariant}` must hold under every order of timers"
             ),
             Note::ReliesOnDelays(name) => {
                 write!(f, "`{name}` holds only if timers keep their delays")

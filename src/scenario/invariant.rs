@@ -133,6 +133,11 @@ pub struct Invariant<P: Protocol> {
     pub(crate) ignores_responses: bool,
     /// The rules under which the monitor's obligations must be met, if it has any.
     pub(crate) responses: Option<RecoveryRules>,
+    /// Set by [`Invariant::despite_drift`].
+    pub(crate) despite_drift: bool,
+    /// Whether it judges a file of format 1, for which timers fire in any order until faults stop, and
+    /// a loop need not repeat with random samples.
+    pub(crate) has_former_rules: bool,
     /// What it demands while a link stays cut, if that differs.
     pub(crate) when_cut: Option<WhenCut<P>>,
     /// A costly check of each node, which only `rebuilding` adds to the scope.
@@ -220,6 +225,8 @@ impl<P: Protocol> Invariant<P> {
             reads_only_state: false,
             ignores_responses: false,
             responses: None,
+            despite_drift: false,
+            has_former_rules: false,
             when_cut: None,
             rebuild: None,
         }
@@ -333,7 +340,8 @@ impl<P: Protocol> Invariant<P> {
     /// schedule must reach a state in which `recovered` holds. It need not hold afterwards.
     ///
     /// After faults stop, the messages in flight are delivered in any order, no node crashes, and a
-    /// timer fires only when no message can be delivered; [`RecoveryConfig`] sets the fairness among timers.
+    /// timer fires only when no message can be delivered. Timers then keep their delays, and those of one
+    /// node also keep their order before, unless the property must hold [despite drift](Invariant::despite_drift).
     /// Clients send nothing, nodes that are down restart if the scenario allows restarts, and a
     /// [perfect failure detector](crate::Scenario::input_guard_about) keeps reporting.
     ///
@@ -426,6 +434,40 @@ impl<P: Protocol> Invariant<P> {
     pub fn despite_loss(mut self) -> Invariant<P> {
         self.recovery_rules_mut("despite_loss").despite_loss = true;
         self
+    }
+
+    /// Makes a liveness property also cover timers that *drift* from their delays. Without this, a
+    /// failure that needs drift is only a warning.
+    ///
+    /// Until faults stop, the timers of a node then fire in any order, as they do for safety. After
+    /// that, [`responds`](Invariant::responds) and [`recovers`](Invariant::recovers) let up to
+    /// [`RecoveryConfig::overtaken`] other timeouts overtake a timer.
+    /// [`stabilizes`](Invariant::stabilizes) and [`converges`](Invariant::converges) keep the delays.
+    ///
+    /// ```
+    /// use splitbrain::{Invariant, Protocol, RecoveryConfig, violated};
+    ///
+    /// // The state of a node is whether it has flushed its buffer.
+    /// fn flushes<P: Protocol<State = bool>>() -> Invariant<P> {
+    ///     let config = RecoveryConfig::default();
+    ///     Invariant::<P>::recovers("flushes", "The buffer is flushed.", config, |_, nodes| {
+    ///         if nodes[0].state { Ok(()) } else { violated("it is not") }
+    ///     })
+    ///     .despite_drift()
+    /// }
+    /// ```
+    ///
+    /// # Panics
+    /// If the invariant is of another kind than these four.
+    #[must_use]
+    #[track_caller]
+    pub fn despite_drift(self) -> Invariant<P> {
+        assert!(
+            self.is_liveness(),
+            "`{}`: despite_drift applies only to responds, recovers, stabilizes and converges",
+            self.name
+        );
+        Invariant { despite_drift: true, ..self }
     }
 
     /// Returns the rules that the builder method `setting` changes.
@@ -524,6 +566,8 @@ impl<P: Protocol> Invariant<P> {
             reads_only_state,
             ignores_responses,
             responses,
+            despite_drift,
+            has_former_rules,
             when_cut,
             rebuild,
             ..
@@ -538,6 +582,8 @@ impl<P: Protocol> Invariant<P> {
             reads_only_state,
             ignores_responses,
             responses,
+            despite_drift,
+            has_former_rules,
             when_cut: when_cut.map(WhenCut::lifted),
             rebuild: rebuild.map(|Rebuild(check)| Rebuild(lift_node_check(check))),
         }

@@ -89,6 +89,7 @@ use std::collections::BTreeMap;
 
 use crate::protocol::{Act, ClientId, Links, NodeId, Outbox, Protocol, Step};
 use crate::scenario::invariant::Goal;
+use crate::scenario::recovery::OrderUse;
 use crate::util::lists::distinct;
 use crate::util::names::choose_among;
 use crate::util::scan::{Id, with_names};
@@ -129,6 +130,8 @@ pub struct Scenario<P: Protocol> {
     pub links: Links,
     /// Set by [`Scenario::keep_timer_delays`].
     pub(crate) keeps_timer_delays: bool,
+    /// Only the copies that searches make have another value than the default.
+    pub(crate) timer_order: OrderUse,
     /// Bounds on timeouts in exploration. A timer without a rule fires any number of times.
     pub timers: Vec<TimerRule<P>>,
     /// Timing assumptions; see [`Scenario::timers_wait_for`].
@@ -377,11 +380,10 @@ impl<P: Protocol> Scenario<P> {
     /// Returns an empty outbox for exploration. It discards timer delays unless a check needs them,
     /// so that states which differ only in delays are merged.
     pub(crate) fn outbox(&self) -> Outbox<P> {
-        let is_timed = |invariant: &Invariant<P>| {
-            matches!(invariant.kind(), InvariantKind::Converges | InvariantKind::Recovers)
-        };
         let mut out = Outbox::new(self.nodes);
-        out.keeps_delays = self.keeps_timer_delays || self.invariants.iter().any(is_timed);
+        out.keeps_delays =
+            self.keeps_timer_delays || self.invariants.iter().any(Invariant::is_liveness);
+        out.tracks_order = self.tracks_order();
         self.constrain(&mut out);
         out
     }

@@ -1,15 +1,17 @@
 //! The assumptions under which recovery is checked.
 
+use std::borrow::Cow;
+
 use crate::protocol::{Links, Protocol, Span};
-use crate::scenario::Scenario;
 use crate::scenario::cuts::CutRule;
 use crate::scenario::facts::InFlightLoss;
 use crate::scenario::verdict::Omission;
+use crate::scenario::{Invariant, InvariantKind, Scenario};
 
 /// The fairness assumptions and limits that apply after faults stop; see
 /// [`Invariant::recovers`](crate::Invariant::recovers).
 ///
-/// Start from the default: `RecoveryConfig { overtaken: 5, ..RecoveryConfig::default() }`.
+/// Start from the default: `RecoveryConfig { timeouts: 100, ..RecoveryConfig::default() }`.
 ///
 #[doc = include_str!("../recovery/details.md")]
 #[doc(alias("fairness", "GST"))]
@@ -18,9 +20,10 @@ pub struct RecoveryConfig {
     /// How far timers *drift* from their delays: up to this many timeouts of other timers may overtake
     /// one that stays set. Setting it again resets the count.
     ///
-    /// Up to the default of 3, only the declared delays decide, and a failure that needs drift is a
-    /// warning. With a higher value it is a violation, and so it is in a transition system, whose
-    /// actions have no delays. [`Invariant::stabilizes`](crate::Invariant::stabilizes) has no drift.
+    /// A failure that needs drift is a warning, unless the property must hold
+    /// [despite drift](crate::Invariant::despite_drift). In a transition system, whose actions have no
+    /// delays, this number is an assumption. [`Invariant::stabilizes`](crate::Invariant::stabilizes)
+    /// does not use it.
     pub overtaken: u8,
     /// A run is followed for this many timeouts, and for 100 times as many steps. If it has not
     /// recovered by then, the check is inconclusive.
@@ -50,26 +53,11 @@ pub(crate) struct RecoveryRules {
     pub(crate) cuts: CutRule,
     /// If the predicate must also stay true: for how long it must do so in a sampled schedule.
     pub(crate) stable_for: Option<Span>,
-    /// Whether a run with drift is a violation, whatever `config` says.
-    pub(crate) judges_drift: bool,
 }
 
 impl RecoveryRules {
     pub(crate) fn new(config: RecoveryConfig) -> RecoveryRules {
-        let cuts = CutRule::UpTo(0);
-        RecoveryRules { config, despite_loss: false, cuts, stable_for: None, judges_drift: false }
-    }
-
-    /// Whether a search tries runs in which timers do not keep their delays.
-    pub(crate) fn has_drift<P: Protocol>(self, scenario: &Scenario<P>) -> bool {
-        !self.is_stability() && scenario.protocol.as_transitions().is_none()
-    }
-
-    /// Whether it does, and those runs are no violations.
-    pub(crate) fn ignores_drift<P: Protocol>(self, scenario: &Scenario<P>) -> bool {
-        self.has_drift(scenario)
-            && !self.judges_drift
-            && self.config.overtaken <= RecoveryConfig::default().overtaken
+        RecoveryRules { config, despite_loss: false, cuts: CutRule::UpTo(0), stable_for: None }
     }
 
     /// Whether the predicate must also stay true.
@@ -98,13 +86,77 @@ impl RecoveryRules {
     }
 }
 
+/// What a scenario does about the [order](crate::system::timer_order) of a node's timers.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum OrderUse {
+    /// Timers fire in any order, but liveness is checked only while they have kept theirs. States that
+    /// differ only in the order are equal, so this does not suit a search.
+    Observed,
+    /// Liveness is checked under every order.
+    Ignored,
+    /// A search keeps the order, which is a part of each state.
+    Enforced,
+}
+
+impl<P: Protocol> Invariant<P> {
+    /// Whether it is about what happens after faults stop.
+    pub(crate) fn is_liveness(&self) -> bool {
+        matches!(self.kind(), InvariantKind::Recovers | InvariantKind::Converges)
+    }
+
+    /// Whether it applies only to the runs in which the timers of each node keep their order.
+    pub(crate) fn keeps_order(&self) -> bool {
+        self.is_liveness() && !self.despite_drift && !self.has_former_rules
+    }
+}
+
 impl<P: Protocol> Scenario<P> {
+    /// Whether the state of each node has the order of its timers.
+    pub(crate) fn tracks_order(&self) -> bool {
+        match self.timer_order {
+            OrderUse::Observed => {
+                self.invariants.iter().any(Invariant::keeps_order) && self.has_model_timers()
+            }
+            OrderUse::Ignored => false,
+            OrderUse::Enforced => true,
+        }
+    }
+
+    /// Returns the scenario that judges the failures of a search which has ignored the order.
+    pub(crate) fn observing_order(&self) -> Cow<'_, Scenario<P>> {
+        match self.timer_order {
+            OrderUse::Ignored => {
+                Cow::Owned(Scenario { timer_order: OrderUse::Observed, ..self.clone() })
+            }
+            OrderUse::Observed | OrderUse::Enforced => Cow::Borrowed(self),
+        }
+    }
+
+    /// Whether a run with drift may fail without violating `invariant`.
+    pub(crate) fn ignores_drift(&self, invariant: &Invariant<P>) -> bool {
+        invariant.is_liveness()
+            && !invariant.despite_drift
+            && self.protocol.as_transitions().is_none()
+    }
+
     /// Returns the scenario in which a run with drift violates `invariant`, unless it does already.
     pub(crate) fn judging_drift(&self, invariant: &str) -> Option<Scenario<P>> {
         let index = self.invariants.iter().position(|it| it.name == invariant)?;
-        self.invariants[index].recovery_rules().filter(|rules| rules.ignores_drift(self))?;
+        self.ignores_drift(&self.invariants[index]).then(|| {
+            let mut scenario = self.clone();
+            scenario.invariants[index].despite_drift = true;
+            scenario
+        })
+    }
+
+    /// Returns the scenario in which timers keep their order and delays for `invariant`, unless they do
+    /// already.
+    pub(crate) fn without_drift(&self, invariant: &str) -> Option<Scenario<P>> {
+        let has_drift = |it: &Invariant<P>| it.is_liveness() && !it.keeps_order();
+        let index = self.invariants.iter().position(|it| it.name == invariant && has_drift(it))?;
         let mut scenario = self.clone();
-        scenario.invariants[index].recovery_rules_mut("drift").judges_drift = true;
+        let invariant = &mut scenario.invariants[index];
+        (invariant.despite_drift, invariant.has_former_rules) = (false, false);
         Some(scenario)
     }
 

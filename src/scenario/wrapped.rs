@@ -40,6 +40,7 @@ impl<P: Protocol> Scenario<P> {
             names: self.names,
             links: self.links,
             keeps_timer_delays: self.keeps_timer_delays,
+            timer_order: self.timer_order,
             timers: map_vec(&self.timers, TimerRule::lifted),
             timing_assumptions: map_vec(&self.timing_assumptions, |it| it.lifted(inner_message)),
             scripts: map_vec(&self.scripts, |script| ClientScript {

@@ -30,8 +30,9 @@ impl<P: Protocol> World<P> {
         };
         for me in scenario.node_ids() {
             out.choices.chooser = Chooser::Script(choices(me));
-            let node = Node::try_init(&scenario.protocol, me, scenario.initial_clock(me), out)
+            let mut node = Node::try_init(&scenario.protocol, me, scenario.initial_clock(me), out)
                 .map_err(|panicked| (me, panicked))?;
+            scenario.begin_order(&mut node, out);
             on_start(me, &node, out);
             world.nodes.push(Shared::new(node));
             world.enqueue(scenario, me, out);
@@ -223,7 +224,7 @@ impl<P: Protocol> World<P> {
         if scenario.reads_backlog(&step.act) {
             scenario.record_backlog(me, node, self.mail[index].messages());
         }
-        node.try_handle(&scenario.protocol, me, occurrence, out)?;
+        scenario.handle_at((me, node), occurrence, out)?;
         self.enqueue(scenario, me, out);
         Ok(())
     }

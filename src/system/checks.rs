@@ -167,6 +167,9 @@ fn evaluate<P: Protocol>(
         }
         (Scope::Nodes(check) | Scope::Quiescent(check), _) => check(protocol, nodes),
         (Scope::World(check), _) => check(protocol, world),
+        (Scope::Converges(..), _) if invariant.keeps_order() && scenario.has_drifted(nodes) => {
+            Ok(())
+        }
         (Scope::Converges(within, predicate), _) => {
             return check_converges(scenario, nodes, *within, predicate);
         }

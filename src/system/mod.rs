@@ -4,6 +4,7 @@
 //!   monitors, giving the state that exploration compares. `starts` lists the initial states.
 //! - `disabled` says why a step cannot happen.
 //! - `monitors` passes steps to monitors and goals, and `checks` evaluates invariants.
+//! - `timer_order` tracks which timers of a node are due before which.
 //! - `convergence` checks convergence on one fault-free run.
 //! - `labels` evaluates the fairness and liveness predicates of a transition system, and `behaviour`
 //!   decides whether a trace is a lasso that violates a liveness property.
@@ -36,6 +37,7 @@ pub(crate) mod search_state;
 pub(crate) mod search_tree;
 pub(crate) mod sent_messages;
 pub(crate) mod starts;
+pub(crate) mod timer_order;
 pub(crate) mod untested;
 pub(crate) mod untyped;
 

@@ -21,6 +21,9 @@ pub(crate) fn confirm(
     loop_start: usize,
     stored: &mut dyn FnMut(NodeId, &Shared<AnyNode>) -> AnyState,
 ) {
+    // The stored states do not have it.
+    world.nodes.iter_mut().for_each(|node| node.make_mut().state.order = None);
+
     let mut out = scenario.outbox();
     let mut take = |world: &mut AnyWorld, step: &AnyStep| {
         world.possible(scenario, step)?;

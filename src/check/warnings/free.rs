@@ -149,7 +149,7 @@ fn drift(runner: &mut Runner<'_>) {
         let message =
             format!("`{name}` is violated if a timer fires before one that is due earlier");
         let advice = "compare the timeouts of the trace with their delays; if the margin is too small, \
-                      widen it, or make this a violation with RecoveryConfig::overtaken above 3";
+                      widen it, or make this a violation with Invariant::despite_drift";
         let warning = Warning::new(WarningKind::Drift, message, advice);
         runner.warn(match found.flatten() {
             Some(found) => warning.with_trace(found),

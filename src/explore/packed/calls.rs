@@ -131,7 +131,7 @@ impl Values<'_> {
         let call = |script: &[u32], out: &mut AnyOutbox| {
             out.choices.chooser = Chooser::Script(script.to_vec());
             let mut node = AnyNode::clone(self.nodes[node_index].local(local));
-            let panicked = node.try_handle(protocol, me, occurrence.clone(), out).err();
+            let panicked = self.scenario.handle_at((me, &mut node), occurrence.clone(), out).err();
             (Answer::capture(&node, panicked.as_ref(), out), node, panicked)
         };
 

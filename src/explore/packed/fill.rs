@@ -18,6 +18,7 @@ use crate::explore::packed::templates::{ActionKind, Template, TemplateRequest, W
 use crate::explore::packed::values::{Calls, Values};
 use crate::explore::threads::Threads;
 use crate::protocol::NodeId;
+use crate::scenario::recovery::OrderUse;
 use crate::system::MessageAction;
 use crate::system::search_state::message_actions;
 use crate::system::untyped::AnyScenario;
@@ -311,9 +312,10 @@ impl NodeFiller<'_> {
         let own = self.calls.templates.own(local);
         match own {
             Some(own) => {
-                let has_connections = self.shared.has_connections;
+                let offers_all =
+                    !self.shared.has_connections && self.scenario.timer_order != OrderUse::Enforced;
                 for (nth, &code) in own.codes.iter().enumerate() {
-                    if !has_connections || nth >= own.timers || self.offers_timer(slot, nth) {
+                    if offers_all || nth >= own.timers || self.offers_timer(slot, nth) {
                         list(self, code);
                     }
                 }
@@ -333,7 +335,7 @@ impl NodeFiller<'_> {
         Some(())
     }
 
-    /// Returns whether the mailbox of a slot lets the timer with this index fire.
+    /// Returns whether a slot lets the timer with this index fire.
     fn offers_timer(&self, slot: u32, index: usize) -> bool {
         let (local, mailbox) = self.values.parts(slot);
         let node = self.values.local(local);

@@ -148,7 +148,8 @@ fn check_no_effect(
     let mut after = AnyNode::clone(node);
     let result = after.try_handle(protocol, me, cause, out);
     let silent = out.sends.is_empty() && out.events.is_empty() && out.choices.recorded.is_empty();
-    if result.is_ok() && silent && after == **node {
+    let keeps_order = out.timers.is_empty() || node.state.enforced_order().is_none();
+    if result.is_ok() && silent && keeps_order && after == **node {
         return Ok(());
     }
     Err(format!(

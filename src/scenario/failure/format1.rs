@@ -17,7 +17,7 @@ use crate::scenario::failure::needs::{
 use crate::scenario::failure::{
     Cause, Context, Details, Loss, PanicSource, Unrecovering, ViolationKind,
 };
-use crate::scenario::{DETERMINISTIC, Violation};
+use crate::scenario::{DETERMINISTIC, NO_PANIC, Violation};
 
 // Contexts.
 const RECOVERY: &str = "after faults stop, ";
@@ -123,8 +123,18 @@ pub(crate) fn read(invariant: &str, mut rest: &str, kind: Option<ViolationKind>)
     // The scenario may show that the facts are only text, so that must stay as it was.
     let reason = if quoted.is_some() || is_overridden { &found.reason } else { whole }.to_string();
     let text = Some(found.own_text().to_string()).filter(|text| *text != reason);
-    let details = Details { text, ..found.details().clone() };
+    let mut details = Details { text, ..found.details().clone() };
+    details.needs.has_former_rules = is_about_liveness(&found);
     Read { reason, details, check, is_quoted: quoted.is_some() }
+}
+
+/// Returns whether a violation has happened after faults stopped.
+#[inline]
+fn is_about_liveness(found: &Violation) -> bool {
+    found.unrecovering().is_some()
+        || matches!(found.details.cause, Cause::Unconverged(_))
+        || found.is_handler_panic() && found.invariant != NO_PANIC
+        || found.own_text().starts_with("without further faults, not after ")
 }
 
 /// Returns the details of a reason that was edited, so that only the field `violation` has its kind.
@@ -170,7 +180,8 @@ fn take_markers(rest: &mut &str) -> (Needs, FindingCheck) {
     let has_drift = take_fixed(rest, &DRIFT);
     let excluded_crashes = take_value(rest, EXCLUDED_CRASHES, nodes).unwrap_or_default();
     let inputs = take_hash(rest, INPUTS);
-    let needs = Needs { inputs, excluded_crashes, has_drift, loses_in_flight, later };
+    let needs =
+        Needs { inputs, excluded_crashes, has_drift, loses_in_flight, later, ..Needs::default() };
     (needs, FindingCheck { default_check, simulation, effort_to_find })
 }
 

@@ -11,6 +11,9 @@ use crate::scenario::rebuilding::rebuilding;
 use crate::scenario::{Invariant, RecoveryRules, Scenario};
 use crate::util::is_default;
 
+/// The highest `RecoveryConfig::overtaken` with which drift was no violation in format 1.
+const FORMER_OVERTAKEN: u8 = 3;
+
 /// The faults that a failure needs after its last step, because a node is down there.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(crate) enum LaterFaults {
@@ -122,8 +125,10 @@ pub(crate) struct Needs {
     pub(crate) inputs: Option<u64>,
     /// The nodes that a short check has crashed, although `may_crash` excludes them.
     pub(crate) excluded_crashes: NodeBits,
-    /// Whether a short check has judged runs in which timers drift, although the scenario does not.
+    /// Whether timers must drift from their delays.
     pub(crate) has_drift: bool,
+    /// Whether it is a violation of liveness by the rules of format 1 for timers and samples.
+    pub(crate) has_former_rules: bool,
     /// Whether a violation of `converges` needs the loss of the messages in flight.
     pub(crate) loses_in_flight: bool,
     pub(crate) later: LaterFaults,
@@ -183,7 +188,15 @@ impl Violation {
             scenario.to_mut().crash_only(self.details.needs.excluded_crashes.iter());
         }
         if self.lacks_drift(&scenario) {
-            self.change_rules(scenario.to_mut(), |rules| rules.judges_drift = true);
+            self.change_liveness(scenario.to_mut(), |it| it.despite_drift = true);
+        }
+        if self.details.needs.has_former_rules {
+            self.change_liveness(scenario.to_mut(), |invariant| {
+                // A higher count was how those releases asked for drift.
+                let is_high = |it: RecoveryRules| it.config.overtaken > FORMER_OVERTAKEN;
+                invariant.despite_drift |= invariant.recovery_rules().is_some_and(is_high);
+                invariant.has_former_rules = true;
+            });
         }
         let may_lose = self.unrecovering().is_none_or(|run| run.loss != Loss::None);
         if self.recovery(&scenario).is_some() && may_lose {
@@ -214,7 +227,7 @@ impl Violation {
             wider.crash_only(self.details.needs.excluded_crashes.iter());
         }
         if self.lacks_drift(scenario) {
-            self.change_rules(&mut wider, |rules| rules.judges_drift = true);
+            self.change_liveness(&mut wider, |it| it.despite_drift = true);
         }
         if lacks_loss {
             self.change_rules(&mut wider, |rules| rules.despite_loss = true);
@@ -266,8 +279,8 @@ impl Violation {
     }
 
     fn lacks_drift<P: Protocol>(&self, scenario: &Scenario<P>) -> bool {
-        let rules = || self.recovery(scenario).and_then(Invariant::recovery_rules);
-        self.details.needs.has_drift && rules().is_some_and(|rules| rules.ignores_drift(scenario))
+        let invariant = || scenario.find_invariant(&self.invariant);
+        self.details.needs.has_drift && invariant().is_some_and(|it| scenario.ignores_drift(it))
     }
 
     fn lacks_later_faults<P: Protocol>(&self, scenario: &Scenario<P>) -> bool {
@@ -289,6 +302,17 @@ impl Violation {
     /// Returns the violated invariant, if it is about recovery.
     fn recovery<'s, P: Protocol>(&self, scenario: &'s Scenario<P>) -> Option<&'s Invariant<P>> {
         scenario.find_invariant(&self.invariant).filter(|it| it.recovery_rules().is_some())
+    }
+
+    fn change_liveness<P: Protocol>(
+        &self,
+        scenario: &mut Scenario<P>,
+        change: impl FnOnce(&mut Invariant<P>),
+    ) {
+        let violated = scenario.invariants.iter_mut().find(|it| it.name == self.invariant);
+        if let Some(invariant) = violated.filter(|it| it.is_liveness()) {
+            change(invariant);
+        }
     }
 
     fn change_rules<P: Protocol>(

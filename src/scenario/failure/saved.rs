@@ -67,6 +67,8 @@ pub(crate) struct SavedNeeds {
     #[serde(skip_serializing_if = "is_default")]
     drift: bool,
     #[serde(skip_serializing_if = "is_default")]
+    former_liveness: bool,
+    #[serde(skip_serializing_if = "is_default")]
     drops_in_flight: bool,
     /// It implies `restarts`.
     #[serde(skip_serializing_if = "is_default")]
@@ -124,10 +126,12 @@ impl Details {
             }
         }
 
-        let Needs { inputs, excluded_crashes, has_drift, loses_in_flight, later } = self.needs;
+        let Needs { inputs, excluded_crashes, has_drift, has_former_rules, loses_in_flight, later } =
+            self.needs;
         let needs = SavedNeeds {
             crashes: excluded_crashes.iter().collect(),
             drift: has_drift,
+            former_liveness: has_former_rules,
             drops_in_flight: loses_in_flight,
             drops_later: later == LaterFaults::LossAndRestart,
             restarts: later != LaterFaults::None,
@@ -170,6 +174,7 @@ impl Details {
             inputs: needs.inputs.map(|Hex(digest)| digest),
             excluded_crashes: needs.crashes.into_iter().collect(),
             has_drift: needs.drift,
+            has_former_rules: needs.former_liveness,
             loses_in_flight: needs.drops_in_flight,
             later,
         };

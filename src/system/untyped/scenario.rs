@@ -88,6 +88,7 @@ fn untyped<P: Protocol>(
         names: scenario.names.clone(),
         links: scenario.links,
         keeps_timer_delays: scenario.keeps_timer_delays,
+        timer_order: scenario.timer_order,
         timers: map_vec(&scenario.timers, adapter.timer_rule),
         timing_assumptions: map_vec(&scenario.timing_assumptions, adapter.timing_assumption),
         scripts: map_vec(&scenario.scripts, |script| ClientScript {

@@ -19,7 +19,7 @@ use crate::protocol::{
 use crate::scenario::{SampledOperation, Scenario, To};
 use crate::system::untyped::numbered_cluster::ClusterFactory;
 use crate::system::untyped::saved_values::Codec;
-use crate::system::untyped::typed_cluster::{TypedClusterFactory, typed};
+use crate::system::untyped::typed_cluster::TypedClusterFactory;
 use crate::system::untyped::value::{AnyState, Value, digest};
 use crate::system::untyped::{
     AnyNode, AnyNodes, AnyOccurrence, AnyOutbox, AnyProtocol, AnyScenario, AnyWorld, ErasedProtocol,
@@ -249,7 +249,7 @@ impl<P: Protocol> ErasedProtocol for Typed<P> {
     }
 
     fn clusters(&self, scenario: &AnyScenario) -> Box<dyn ClusterFactory> {
-        Box::new(TypedClusterFactory::new(typed(&self.scenario, scenario), self.knockout))
+        Box::new(TypedClusterFactory::new(&self.scenario, scenario, self.knockout))
     }
 
     fn knocked_out(&self, knockout: Knockout) -> Arc<dyn ErasedProtocol> {

@@ -19,6 +19,7 @@ use serde_json::value::RawValue;
 
 use crate::protocol::adapters::incarnation::Starting;
 use crate::protocol::{Data, Node, Protocol, Shared};
+use crate::system::timer_order::{TimerOrder, TrackedOrder};
 
 /// A type-erased message, timer, input or event.
 #[derive(Clone)]
@@ -171,7 +172,12 @@ impl<'de> Deserialize<'de> for Value {
 /// whether the node is up: the copies in here may be stale, because no handler is called on a crash
 /// or a clock tick.
 #[derive(Clone)]
-pub struct AnyState(Arc<dyn ErasedNode>, CachedHash);
+pub struct AnyState {
+    node: Arc<dyn ErasedNode>,
+    hash: CachedHash,
+    /// The order of the node's timers. It is compared only in a search that enforces it.
+    pub(crate) order: TrackedOrder<Value>,
+}
 
 /// A typed node.
 trait ErasedNode: Any + Send + Sync {
@@ -202,11 +208,26 @@ impl<P: Protocol> ErasedNode for Node<P> {
 
 impl AnyState {
     pub(super) fn of<P: Protocol>(node: Node<P>) -> AnyState {
-        AnyState(Arc::new(node), CachedHash::default())
+        AnyState { node: Arc::new(node), hash: CachedHash::default(), order: None }
+    }
+
+    /// Returns the order of the timers, if it is a part of the state.
+    #[inline]
+    pub(crate) fn enforced_order(&self) -> Option<&TimerOrder<Value>> {
+        self.order.as_deref().filter(|order| order.is_enforced())
+    }
+
+    /// Compares the orders of two states, as far as those are a part of them.
+    #[inline]
+    pub(crate) fn cmp_order(&self, other: &AnyState) -> Ordering {
+        match (self.enforced_order(), other.enforced_order()) {
+            (Some(one), Some(other)) => one.pairs().cmp(other.pairs()),
+            (one, other) => one.is_some().cmp(&other.is_some()),
+        }
     }
 
     pub(super) fn as_typed<P: Protocol>(&self) -> &Node<P> {
-        let node: &dyn Any = &*self.0;
+        let node: &dyn Any = &*self.node;
         node.downcast_ref().expect("a node of this protocol")
     }
 
@@ -217,27 +238,28 @@ impl AnyState {
 
     /// Returns the typed node, for code that knows its type.
     pub(crate) fn as_any(&self) -> &dyn Any {
-        &*self.0
+        &*self.node
     }
 
     /// Like [`as_any`](Self::as_any), but mutable. Clones the node first if it is shared.
     pub(crate) fn as_any_mut(&mut self) -> &mut dyn Any {
-        if Arc::get_mut(&mut self.0).is_none() {
-            self.0 = self.0.clone_arc();
+        if Arc::get_mut(&mut self.node).is_none() {
+            self.node = self.node.clone_arc();
         }
-        self.1 = CachedHash::default();
-        Arc::<dyn ErasedNode>::get_mut(&mut self.0).expect("held by nobody else")
+        self.hash = CachedHash::default();
+        Arc::<dyn ErasedNode>::get_mut(&mut self.node).expect("held by nobody else")
     }
 
     pub(super) fn shared<P: Protocol>(&self) -> Shared<Node<P>> {
-        let node: Arc<dyn Any + Send + Sync> = Arc::<dyn ErasedNode>::clone(&self.0);
+        let node: Arc<dyn Any + Send + Sync> = Arc::<dyn ErasedNode>::clone(&self.node);
         Shared::from(node.downcast().expect("a node of this protocol"))
     }
 }
 
 impl PartialEq for AnyState {
     fn eq(&self, other: &AnyState) -> bool {
-        Arc::ptr_eq(&self.0, &other.0) || self.0.dyn_eq(other)
+        (Arc::ptr_eq(&self.node, &other.node) || self.node.dyn_eq(other))
+            && self.cmp_order(other).is_eq()
     }
 }
 
@@ -252,21 +274,24 @@ impl PartialOrd for AnyState {
 impl Ord for AnyState {
     fn cmp(&self, other: &AnyState) -> Ordering {
         // A restart also visits the old state by cloning it, and our own clone copies nothing.
-        if Arc::ptr_eq(&self.0, &other.0) && Starting::is_visiting() {
-            drop(self.0.clone_arc());
+        if Arc::ptr_eq(&self.node, &other.node) && Starting::is_visiting() {
+            drop(self.node.clone_arc());
         }
-        self.0.dyn_cmp(other)
+        self.node.dyn_cmp(other).then_with(|| self.cmp_order(other))
     }
 }
 
 impl Hash for AnyState {
     fn hash<H: Hasher>(&self, hasher: &mut H) {
-        hasher.write_u64(self.1.get_or_init(|| self.0.digest()));
+        hasher.write_u64(self.hash.get_or_init(|| self.node.digest()));
+        if let Some(order) = self.enforced_order() {
+            order.pairs().for_each(|pair| pair.hash(hasher));
+        }
     }
 }
 
 impl Debug for AnyState {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.state().fmt(f)
+        self.node.state().fmt(f)
     }
 }

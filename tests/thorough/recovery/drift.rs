@@ -68,13 +68,19 @@ fn job(resumes: bool, config: RecoveryConfig) -> Scenario<Job> {
         .invariant(Invariant::recovers("ends", "The job ends.", config, has_ended))
 }
 
+fn despite_drift(resumes: bool) -> Scenario<Job> {
+    let mut scenario = job(resumes, RecoveryConfig::default());
+    let ends = scenario.invariants.remove(0);
+    scenario.invariant(ends.despite_drift())
+}
+
 fn overtaken(overtaken: u8) -> RecoveryConfig {
     RecoveryConfig { overtaken, ..RecoveryConfig::default() }
 }
 
 #[test]
 fn twenty_milliseconds_of_work_end_within_an_hour() {
-    for config in (0..=3).map(overtaken) {
+    for config in (0..=5).map(overtaken) {
         job(true, config).explore().assert_holds();
         job(true, config).simulate(20, 1).assert_holds();
     }
@@ -95,12 +101,26 @@ fn the_run_with_drift_is_a_warning_that_reproduces() {
 }
 
 #[test]
-fn a_higher_overtaken_makes_drift_a_violation() {
-    let checked = job(true, overtaken(4)).check();
+fn a_setting_makes_drift_a_violation() {
+    let checked = despite_drift(true).check();
     assert!(checked.facts().notes.contains(&Note::DriftingTimers("ends")));
 
-    // This is the file that earlier releases saved with the default.
-    let folder = keep(&checked, "ends");
+    // The file states that it needs drift.
+    assert_reproduces(&keep(&checked, "ends"), &[job(true, RecoveryConfig::default())]);
+}
+
+#[test]
+fn a_file_of_an_earlier_release_has_drift_if_overtaken_is_above_three() {
+    let text = r#"{
+        "format": "splitbrain-counterexample", "version": 1, "model": "job", "scenario": "job",
+        "nodes": 1, "links": "unordered", "protocol": {"resumes": true}, "invariant": "ends",
+        "reason": "after faults stop, a run can loop forever (2 steps): it is unfinished; it could recover, but nothing forces it to",
+        "found_by": {"engine": "explore"}, "minimality": "as_found", "steps": []
+    }"#;
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::write(folder.path().join("old.json"), text).unwrap();
+    assert_reproduces(&folder, &[job(true, overtaken(4))]);
+
     let objection = panic_message(|| assert_reproduces(&folder, &[job(true, overtaken(3))]));
     assert!(objection.contains("only if timers drift"), "{objection}");
 }
@@ -119,7 +139,7 @@ fn a_repair_that_needs_the_delays_is_accepted() {
     let folder = keep(&job(false, overtaken(3)).check(), "ends");
     assert_fixed(&folder, &[job(true, overtaken(3))]);
 
-    let objection = panic_message(|| assert_fixed(&folder, &[job(true, overtaken(4))]));
+    let objection = panic_message(|| assert_fixed(&folder, &[despite_drift(true)]));
     assert!(objection.contains("only if timers drift"), "{objection}");
 }
 

@@ -4,8 +4,10 @@ mod clients;
 mod confirmed;
 mod converges;
 mod faults;
+mod forms;
 mod samples;
 mod stand_ins;
+mod timer_tables;
 mod timers;
 mod waiting;
 

@@ -197,6 +197,9 @@ impl Values<'_> {
                     one.timers, other.timers
                 ));
             }
+            if one.state.cmp_order(&other.state).is_ne() {
+                return Err(describe_asymmetry("has this order of timers", node_index, to));
+            }
             let protocol = &self.scenario.protocol;
             if one.is_working(protocol) != other.is_working(protocol) {
                 return Err(describe_asymmetry("has work left", node_index, to));

@@ -21,7 +21,7 @@ use crate::system::untyped::numbered_cluster::{
     AnyRequest, Cluster, ClusterEvent, DynHash, HandlerOutput, Journal, LastChange, RecordLevel,
     StepOutput, StepResult,
 };
-use crate::system::untyped::scenario::{untyped_steps, untyped_world};
+use crate::system::untyped::scenario::untyped_steps;
 use crate::system::untyped::{AnyWatch, AnyWorld, Value};
 use crate::system::{CheckScope, Dispatcher};
 use crate::util::lists::map_vec;
@@ -154,6 +154,7 @@ impl<P: Protocol> Cluster for TypedCluster<'_, P> {
             // Invariants that read the messages in flight must be checked again.
             LastChange::Messages => (None, !self.tracks_mailboxes),
         };
+        let must_converge = must_converge && !self.has_drifted();
         self.evaluate(
             CheckScope { quiescent, must_converge, changed, unchanged, observed: true },
             output,
@@ -162,7 +163,7 @@ impl<P: Protocol> Cluster for TypedCluster<'_, P> {
 
     fn world(&self, in_flight: &[(NodeId, NodeId, u32)]) -> AnyWorld {
         if self.scenario.links == Links::Set && !self.scenario.allows_implicit_loss() {
-            return untyped_world(&self.world);
+            return self.untyped(&self.world);
         }
         let mailboxes = self.scenario.node_ids().map(|_| Arc::default()).collect();
         let mut world = World::<P> { nodes: self.world.nodes.clone(), mail: mailboxes };
@@ -170,7 +171,7 @@ impl<P: Protocol> Cluster for TypedCluster<'_, P> {
             let mailbox = Arc::make_mut(&mut world.mail[to.index()]);
             mailbox.insert(self.scenario.links, from, self.messages.get(slot).clone());
         }
-        untyped_world(&world)
+        self.untyped(&world)
     }
 
     fn monitor(&self, index: usize) -> AnyWatch {

@@ -14,10 +14,12 @@ use crate::protocol::node::Knockout;
 use crate::protocol::{Act, Chooser, ClientId, NodeId, Outbox, Protocol, Span, Step, World};
 use crate::scenario::audit::RunAudit;
 use crate::scenario::invariant::Goal;
+use crate::scenario::recovery::OrderUse;
 use crate::scenario::{MonitorState, Scenario};
 use crate::system::checks::Checks;
 use crate::system::refinement::simulation::RunRefinement;
 use crate::system::search_state::initial_monitors;
+use crate::system::timer_order::TimerOrder;
 use crate::system::untyped::AnyScenario;
 use crate::system::untyped::numbered_cluster::{Cluster, ClusterFactory, Listener, RecordLevel};
 use crate::system::untyped::timer_ids::{TimerIds, TimerLog, TimerUse};
@@ -32,11 +34,22 @@ pub(super) struct TypedClusterFactory<P: Protocol> {
     scenario: Scenario<P>,
     knockout: Option<Knockout>,
     timer_log: Mutex<TimerLog<P::Timer>>,
+    /// If the order of timers is tracked: how many timeouts of the prefix break it.
+    early_in_prefix: Option<u64>,
 }
 
 impl<P: Protocol> TypedClusterFactory<P> {
-    pub(super) fn new(scenario: Scenario<P>, knockout: Option<Knockout>) -> Self {
-        TypedClusterFactory { scenario, knockout, timer_log: Mutex::new(TimerLog::new()) }
+    pub(super) fn new(
+        original: &Scenario<P>,
+        erased: &AnyScenario,
+        knockout: Option<Knockout>,
+    ) -> Self {
+        TypedClusterFactory {
+            scenario: typed(original, erased),
+            knockout,
+            timer_log: Mutex::new(TimerLog::new()),
+            early_in_prefix: erased.tracks_order().then(|| erased.early_in_prefix()),
+        }
     }
 }
 
@@ -68,6 +81,9 @@ struct TypedCluster<'a, P: Protocol> {
     messages: Slots<P::Message>,
     /// By node.
     timers: Vec<TimerIds<P::Timer>>,
+    /// By node, or empty if no invariant depends on the order of timers.
+    orders: Vec<TimerOrder<P::Timer>>,
+    early_in_prefix: u64,
     /// Set if the timers are those of a model.
     timer_log: Option<&'a Mutex<TimerLog<P::Timer>>>,
     /// The last client request.
@@ -104,7 +120,7 @@ struct TypedCluster<'a, P: Protocol> {
 
 impl<'a, P: Protocol> TypedCluster<'a, P> {
     fn new(
-        TypedClusterFactory { scenario, knockout, timer_log }: &'a TypedClusterFactory<P>,
+        TypedClusterFactory { scenario, knockout, timer_log, early_in_prefix }: &'a TypedClusterFactory<P>,
         (seed, run): (u64, u64),
         only: Option<&'a str>,
         level: RecordLevel,
@@ -135,6 +151,11 @@ impl<'a, P: Protocol> TypedCluster<'a, P> {
             out,
             messages: Slots::new(),
             timers: scenario.node_ids().map(|_| TimerIds::new()).collect(),
+            orders: vec![
+                TimerOrder::new(OrderUse::Observed);
+                early_in_prefix.map_or(0, |_| scenario.nodes)
+            ],
+            early_in_prefix: early_in_prefix.unwrap_or(0),
             timer_log: (scenario.has_model_timers() || scenario.profile().is_service)
                 .then_some(timer_log),
             input: None,

@@ -3,13 +3,16 @@
 use std::sync::Arc;
 
 use crate::protocol::node::{in_user_code, try_user_code};
-use crate::protocol::{Act, NodeId, Occurrence, Outbox, Panic, Protocol, Span, Step};
+use crate::protocol::{Act, NodeId, Occurrence, Outbox, Panic, Protocol, Span, Step, World};
 use crate::scenario::Violation;
 use crate::scenario::invariant::GoalCondition;
 use crate::scenario::rules::To;
 use crate::system::refinement::simulation::{RunParts, RunRefinement};
 use crate::system::search_state::violations_of;
+use crate::system::timer_order::TimerOrder;
+use crate::system::untyped::AnyWorld;
 use crate::system::untyped::numbered_cluster::{DynHash, RecordLevel, StepOutput, StepResult};
+use crate::system::untyped::scenario::untyped_world;
 use crate::system::{CheckScope, Dispatcher};
 use crate::util::lists::map_vec;
 
@@ -72,6 +75,9 @@ impl<'a, P: Protocol> TypedCluster<'a, P> {
     #[inline(always)]
     pub(super) fn fire_timer(&mut self, me: NodeId, number: u32) {
         let timer = self.timers[me.index()].fire(number);
+        if !self.orders.is_empty() {
+            self.orders[me.index()].fire(&timer);
+        }
         self.refine(|refinement, _, run| refinement.observe_timeout(&timer, run.monitors));
         if self.level != RecordLevel::Nothing {
             self.act = Some(Act::Timeout(timer.clone()));
@@ -181,6 +187,12 @@ impl<'a, P: Protocol> TypedCluster<'a, P> {
         while let Some((to, message)) = self.out.sends.pop() {
             output.add_send(to, self.messages.insert(message));
         }
+        if !self.orders.is_empty() {
+            let is_up = self.world.nodes[me.index()].up;
+            if !is_up || !self.out.timers.is_empty() {
+                self.orders[me.index()].update(self.scenario, is_up, &self.out);
+            }
+        }
         if !self.out.timers.is_empty() {
             let names = &mut self.timers[me.index()];
             let mut changes = self.out.timers.as_slice();
@@ -193,6 +205,21 @@ impl<'a, P: Protocol> TypedCluster<'a, P> {
         if !self.out.marks.is_empty() {
             output.marks.extend_from_slice(&self.out.marks);
         }
+    }
+
+    /// Erases the type of a global state that has the cluster's nodes.
+    pub(super) fn untyped(&self, world: &World<P>) -> AnyWorld {
+        let mut world = untyped_world(world);
+        for (node, order) in world.nodes.iter_mut().zip(&self.orders) {
+            node.make_mut().state.order = Some(Arc::new(order.untyped()));
+        }
+        world
+    }
+
+    /// Whether a timeout has broken the order. That takes a timer that has waited for a message, or a
+    /// clock that has changed its rate.
+    pub(super) fn has_drifted(&self) -> bool {
+        self.orders.iter().map(TimerOrder::early_timeouts).sum::<u64>() > self.early_in_prefix
     }
 
     #[inline]

@@ -36,6 +36,9 @@ pub struct Ring {
     pub discarded_terms: Option<(u32, u32)>,
     /// Whether the last role sometimes triples its delay.
     pub jitter: Option<Jitter>,
+    /// Whether role 0 has a watchdog: a longer timer, which it sets and cancels with its own, and which
+    /// puts it in mode 2.
+    pub has_watchdog: bool,
     /// Whether message 1 has no effect after a node's first restart and before its second.
     pub is_deaf_once: bool,
     /// Whether a timeout that sends nothing closes the connection to the next node.
@@ -58,6 +61,12 @@ pub struct Ring {
 pub enum Jitter {
     Chosen,
     Sampled,
+}
+
+#[data(Saved, Copy)]
+pub enum Timer {
+    Own,
+    Watchdog,
 }
 
 #[data(Default)]
@@ -98,11 +107,14 @@ impl Ring {
 
     fn set_timer(&self, mode: u8, factor: u32, out: &mut Outbox<Self>) {
         let Some(role) = self.role(out.me()) else {
-            return out.set_timer((), self.ticker.expect("a ticker").ms());
+            return out.set_timer(Timer::Own, self.ticker.expect("a ticker").ms());
         };
         let (least, most) = self.tables.delays[role][usize::from(mode)];
         let span = |units: u8| Span::millis(100 * u64::from(units) * u64::from(factor));
-        out.set_timer((), span(least)..span(most));
+        out.set_timer(Timer::Own, span(least)..span(most));
+        if self.has_watchdog && role == 0 {
+            out.set_timer(Timer::Watchdog, span(most + 1));
+        }
     }
 
     fn apply(&self, state: &mut State, trigger: usize, out: &mut Outbox<Self>) {
@@ -123,7 +135,10 @@ impl Ring {
                 self.set_timer(state.mode, 1 + 2 * out.sample(2), out)
             }
             (Some(true), None) => self.set_timer(state.mode, 1, out),
-            (Some(false), _) => out.cancel_timer(()),
+            (Some(false), _) => {
+                [Timer::Own, Timer::Watchdog].into_iter().for_each(|it| out.cancel_timer(it))
+            }
+            (None, _) if trigger == TIMEOUT => out.cancel_timer(Timer::Watchdog),
             (None, _) => {}
         }
         if self.good >> (9 * role + 3 * mode + trigger) & 1 == 1 {
@@ -136,7 +151,7 @@ impl Protocol for Ring {
     type State = State;
     /// A kind and a term.
     type Message = (u8, u32);
-    type Timer = ();
+    type Timer = Timer;
     type Input = Input;
     /// An answer.
     type Event = ();
@@ -193,7 +208,10 @@ impl Protocol for Ring {
         }
     }
 
-    fn on_timeout(&self, state: &mut State, (): (), out: &mut Outbox<Self>) {
+    fn on_timeout(&self, state: &mut State, timer: Timer, out: &mut Outbox<Self>) {
+        if timer == Timer::Watchdog {
+            return state.mode = 2;
+        }
         let Some(role) = self.role(out.me()) else { return self.set_timer(0, 1, out) };
         state.counter = self.counter_limit.min(state.counter + u32::from(role == 0));
         state.phase = (state.phase + 1) % self.periods[role];
@@ -294,6 +312,7 @@ impl<N: Network> System<N> {
             restart_modes: [random.pick(&[0, 0, 1]), random.pick(&[0, 1, 2])],
             discarded_terms: random.one_in(4).then(|| random.pick(&terms)),
             jitter: random.one_in(5).then_some(Jitter::Chosen),
+            has_watchdog: number % 6 == 5,
             is_deaf_once: random.one_in(2),
             closes: false,
             first: 0,
