@@ -23,11 +23,11 @@ impl ScenarioRequest<'_> {
         if turns.is_empty() { self.times(parameter) } else { TimerBound::Turns(turns) }
     }
 
-    /// Returns whether every crashed node is up again after faults stop. A budget of one restart is
-    /// enough for that.
+    /// Returns whether every crashed node is up again after faults stop. That takes as many restarts
+    /// as crashes.
     pub fn crashed_nodes_restart(&self) -> bool {
         let Faults { crashes, restarts, .. } = self.faults();
-        crashes == 0 || restarts > 0
+        restarts >= crashes
     }
 
     /// Returns the fault budget from `crashes` and, if the model declares them, `restarts`, `drops`

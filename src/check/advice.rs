@@ -8,7 +8,7 @@ use crate::explore::proof::Proof;
 use crate::observer::Observer;
 use crate::protocol::Protocol;
 use crate::report::Assumption;
-use crate::scenario::facts::{Facts, Note, PropertyStatus};
+use crate::scenario::facts::{Facts, Note};
 use crate::system::growth::keep_growing;
 use crate::system::untyped::AnyInvariant;
 use crate::util::words::{pluralize, to_strings};
@@ -95,7 +95,8 @@ impl CheckState {
     pub(super) fn needs_only_reduction(&self) -> bool {
         self.main.is_too_large()
             && self.reducible.as_ref().is_some_and(|search| search.has_ended)
-            && self.properties().iter().all(|(_, status)| *status == PropertyStatus::Proved)
+            && self.scenario.simulation.progress.is_none()
+            && self.scenario.invariants.iter().all(|it| self.has_searched(it))
     }
 
     /// Returns whether a search of the climb has proved an invariant.

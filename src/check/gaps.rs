@@ -101,11 +101,11 @@ impl CheckState {
     }
 
     fn why_uncovered(&self, property: &str, status: PropertyStatus) -> Option<&'static str> {
-        if status == PropertyStatus::Proved {
+        let invariant = self.scenario.find_invariant(property);
+        if invariant.is_some_and(|it| self.has_searched(it)) {
             return None;
         }
         let is_sampled = status == PropertyStatus::Sampled;
-        let invariant = self.scenario.find_invariant(property);
 
         if let (Some(invariant), Some(climb)) = (invariant, &self.climb) {
             // Without simulated runs, narrower bounds must still allow each kind of fault.

@@ -378,6 +378,11 @@ impl CheckState {
         properties.iter().map(describe_property).map(Note::Other).collect()
     }
 
+    /// Returns whether a search of the whole scenario has checked `invariant` to the end.
+    pub(super) fn has_searched(&self, invariant: &AnyInvariant) -> bool {
+        !self.lacks_scripts() && self.searches().any(|search| search.proves(invariant))
+    }
+
     /// Returns how well each invariant and the progress goal are covered.
     pub(super) fn properties(&self) -> Vec<(&'static str, PropertyStatus)> {
         let sampled = |name| {
@@ -390,10 +395,11 @@ impl CheckState {
             }
         };
         let status = |invariant: &AnyInvariant| {
-            if !self.lacks_scripts() && self.searches().any(|search| search.proves(invariant)) {
-                PropertyStatus::Proved
-            } else {
-                sampled(invariant.name)
+            match self.has_searched(invariant) {
+                // The search has tried one run from each state.
+                true if invariant.convergence_rules().is_some() => PropertyStatus::Sampled,
+                true => PropertyStatus::Proved,
+                false => sampled(invariant.name),
             }
         };
         let invariants = self.scenario.invariants.iter().map(|one| (one.name, status(one)));

@@ -38,7 +38,7 @@ impl CheckState {
         }
         Summary {
             proved: self.proved_lines(),
-            sampled: self.sampled_lines(),
+            sampled: [self.convergence_lines(), self.sampled_lines()].concat(),
             assumptions,
             replaced,
             is_proved: self.is_proved(),
@@ -71,7 +71,11 @@ impl CheckState {
             lines.push(format!("{} within the scenario's bounds", self.quote(&proved)));
         }
 
-        let open = self.scenario.invariants.iter().filter(|one| !proved.contains(&one.name));
+        let open = self
+            .scenario
+            .invariants
+            .iter()
+            .filter(|one| !proved.contains(&one.name) && one.convergence_rules().is_none());
         let open = Vec::from_iter(open);
         lines.extend(self.depth_lines(&open));
         if let Some(climb) = &self.climb
@@ -119,12 +123,21 @@ impl CheckState {
         by_depth.into_iter().map(line).collect()
     }
 
+    /// Says which `converges` invariants the search has sampled.
+    fn convergence_lines(&self) -> Vec<String> {
+        let searched = self.scenario.invariants.iter().filter(|it| self.has_searched(it));
+        let converges = searched.filter(|it| it.convergence_rules().is_some());
+        converges.map(|it| format!("`{}` in one timed run from each state", it.name)).collect()
+    }
+
     /// Says which properties were sampled, in how many runs and with which faults.
     fn sampled_lines(&self) -> Vec<String> {
         let Some(sampling) = &self.sampling else { return Vec::new() };
         let (partly, their_runs) = sampling.partly_sampled().unwrap_or_default();
         let mut names = self.names_with(PropertyStatus::Sampled);
-        names.retain(|name| !partly.contains(name));
+        names.retain(|name| {
+            !partly.contains(name) && (self.is_sampled_elsewhere || sampling.has_sampled(name))
+        });
         let subject = if names.is_empty() { String::new() } else { self.quote(&names) + " in " };
         let runs = sampling.covered().describe_runs();
 

@@ -6,7 +6,7 @@ use crate::protocol::cuts::Cuts;
 use crate::scenario::audit::KnownViolation;
 use crate::scenario::failure::needs::LaterFaults;
 use crate::scenario::rebuilding::rebuilding;
-use crate::scenario::{DETERMINISTIC, Invariant, InvariantKind, NO_PANIC, Violation};
+use crate::scenario::{DETERMINISTIC, Invariant, InvariantKind, NO_PANIC, StayDown, Violation};
 use crate::simulate::plan::permanent_cuts;
 use crate::simulate::{Rerun, RunId};
 use crate::system::Replay;
@@ -102,7 +102,7 @@ fn repeat(
     };
 
     // Two replicas of a document may have differed by chance.
-    let mut scenario = rebuilding(facts.with_cuts(scenario));
+    let mut scenario = rebuilding(facts.with_own_case(scenario));
     // Unlike an engine, a replay evaluates the goals that were already reached, and they may panic.
     if invariant != NO_PANIC {
         scenario.to_mut().goals.clear();
@@ -131,8 +131,21 @@ pub(super) fn later_faults(
     if scenario.faults.restarts == 0 || !leaves_a_node_down(scenario, &facts.invariant, steps) {
         return LaterFaults::None;
     }
+    let scenario = &*facts.with_own_case(scenario);
+    let restarting = &AnyScenario { stay_down: StayDown::AtMost(0), ..scenario.clone() };
+    let down = down_after(steps).len() as u16;
+    let fails = || replayed(&scenario.staying_down(down), steps, Some(&facts.invariant));
+    if down <= scenario.max_staying_down() {
+        match observer.interrupt(GRACE).run(fails) {
+            Ok(Replay::RanToEnd) => {}
+            Ok(_) => return LaterFaults::StayDown(down),
+            // A replay then tries both cases.
+            Err(_) => return LaterFaults::None,
+        }
+    }
+
     let needs_loss = || {
-        let lossless = facts.without_later_loss(scenario);
+        let lossless = facts.without_later_loss(restarting);
         replayed(&lossless, steps, Some(&facts.invariant)) == Replay::RanToEnd
     };
     if facts.has_later_loss(scenario) && observer.interrupt(GRACE).run(needs_loss).unwrap_or(true) {
@@ -151,7 +164,7 @@ pub(super) fn needs_drift(
 ) -> bool {
     let name = &facts.invariant;
     let holds_without = || {
-        let exact = facts.with_cuts(scenario).without_drift(name);
+        let exact = facts.with_own_case(scenario).without_drift(name);
         exact.is_some_and(|exact| replayed(&exact, steps, Some(name)).violation().is_none())
     };
     scenario.find_invariant(name).is_some_and(|it| it.despite_drift)
@@ -165,13 +178,13 @@ pub(super) fn needs_implicit_loss(
     scenario: &AnyScenario,
     observer: &dyn Observer,
 ) -> bool {
-    let kind = scenario.find_invariant(&facts.invariant).map(Invariant::kind);
+    let scenario = &*facts.with_own_case(scenario);
+    let rules = scenario.find_invariant(&facts.invariant).and_then(Invariant::convergence_rules);
     let needs_loss = || {
         let lossless = AnyScenario { lost_only_when_down: true, ..scenario.clone() };
         replayed(&lossless, steps, Some(&facts.invariant)).violation().is_none()
     };
-    kind == Some(InvariantKind::Converges)
-        && scenario.allows_implicit_loss()
+    rules.is_some_and(|rules| rules.loses_all(scenario))
         && observer.interrupt(GRACE).run(needs_loss).unwrap_or(true)
 }
 

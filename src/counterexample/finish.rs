@@ -11,7 +11,7 @@ use crate::protocol::{Act, NodeId};
 use crate::scenario::Violation;
 use crate::scenario::audit::KnownViolation;
 use crate::scenario::failure::needs::{
-    CheckBudget, FindingCheck, Needs, NodeBits, SimulationSetting,
+    CheckBudget, FindingCheck, LaterFaults, Needs, NodeBits, SimulationSetting,
 };
 use crate::shrink::costly::later_within_budget;
 use crate::shrink::faults::ExtraFaults;
@@ -178,7 +178,7 @@ fn shrink(
     observer: &mut dyn Observer,
 ) -> Option<(Candidate, Shrinking)> {
     let Candidate { facts, found_by, origin, extra_faults, .. } = original;
-    let scenario = facts.with_rebuilds(facts.with_cuts(given.scenario));
+    let scenario = facts.with_rebuilds(facts.with_own_case(given.scenario));
     let scenario = &given.simulation.applied_to(&scenario);
     let invariant = &facts.invariant;
     let candidate = |scenario: AnyScenario, run, violation, minimality| Candidate {
@@ -255,14 +255,16 @@ fn record(
     };
     let crashes = |id: &NodeId| steps.iter().any(|step| step.node == *id && step.act == Act::Crash);
     let invariant = scenario.find_invariant(&facts.invariant);
-    let needs = Needs {
+    let mut needs = Needs {
         inputs: run.as_ref().and_then(|run| scenario.inputs_digest(run.key().streams())),
         excluded_crashes: given.excluded_crashes.iter().filter(crashes).collect(),
         has_drift: needs_drift(&facts, &steps, scenario, observer),
         has_former_rules: invariant.is_some_and(|it| it.has_former_rules),
         loses_in_flight: needs_implicit_loss(&facts, &steps, scenario, observer),
-        later: later_faults(&facts, &steps, scenario, observer),
+        later: LaterFaults::None,
+        seed: facts.details().needs.seed,
     };
+    needs.later = later_faults(&facts.clone().needing(needs), &steps, scenario, observer);
 
     let mut file = Counterexample::new(scenario, steps, facts.needing(needs), found_by, minimality);
     let Given { default_check, simulation, effort_to_find, .. } = given;

@@ -20,7 +20,7 @@ impl<P: Protocol> Counterexample<P> {
             return Some(remedy.to_string());
         }
         let hint = self.repeats_inputs(scenario).or_else(|| self.waits_for_timers(scenario));
-        let hint = hint.or_else(|| self.discards_messages(scenario));
+        let hint = hint.or_else(|| self.discards_messages());
         let hint = hint.or_else(|| self.gives_up(scenario));
         let hint =
             hint.or_else(|| self.advice_on_loop(scenario)).or_else(|| shares_entropy(scenario));
@@ -65,16 +65,11 @@ impl<P: Protocol> Counterexample<P> {
 
     /// Returns a note if the timed run of `converges` starts by losing messages, which no step
     /// shows.
-    fn discards_messages(&self, scenario: &Scenario<P>) -> Option<String> {
-        let invariant = scenario.find_invariant(&self.invariant)?;
-        if invariant.kind() != InvariantKind::Converges || !scenario.allows_implicit_loss() {
-            return None;
-        }
-        let state = replay_all(scenario, &self.steps).ok()?;
-        (!state.world.is_quiescent()).then(|| {
+    fn discards_messages(&self) -> Option<String> {
+        self.needs().loses_in_flight.then(|| {
             format!(
-                "`{}` assumes that the messages in flight after the last step are lost; \
-                 Invariant::recovers delivers them",
+                "the timed run of `{}` loses the messages in flight after the last step, as \
+                 Invariant::despite_loss or set links allow",
                 self.invariant
             )
         })

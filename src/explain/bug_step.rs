@@ -4,8 +4,7 @@ use crate::explain::compact::continuation::SHOWN_STEPS;
 use crate::explain::described::Wording;
 use crate::explain::rendered::RenderedStep;
 use crate::explain::renderer::Renderer;
-use crate::scenario::Scope;
-use crate::system::convergence::record_continuation;
+use crate::system::convergence::{ConvergenceCheck, receivers};
 use crate::system::replay::without_monitors;
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyScenario, AnyStep};
@@ -34,7 +33,7 @@ pub(crate) fn first_buggy_step(
     steps: &[AnyStep],
     invariant: &str,
 ) -> Option<usize> {
-    let scope = buggy.find_invariant(invariant).map(|invariant| &invariant.scope);
+    let convergence = buggy.find_invariant(invariant).and_then(ConvergenceCheck::of);
     let wording = Wording::Described { violated: None };
     let (buggy, correct) = (without_monitors(buggy), without_monitors(correct));
     let mut actual = Renderer::new(&buggy, steps, wording);
@@ -49,11 +48,11 @@ pub(crate) fn first_buggy_step(
         }
     }
 
-    let Some(Scope::Converges(within, predicate)) = scope else { return None };
-    let nodes = &actual.state.world.nodes;
-    let [with_bug, without] = [&buggy, &correct].map(|scenario| {
-        record_continuation(scenario, nodes, *within, &**predicate, SHOWN_STEPS).first
-    });
+    let (check, world) = (convergence?, &actual.state.world);
+    let failure = check.failure(&buggy, &world.nodes, receivers(world))?;
+    let correct = AnyScenario { faults: failure.case.faults, ..correct.clone() };
+    let [with_bug, without] = [&*failure.case, &correct]
+        .map(|case| check.record((case, &failure), &world.nodes, SHOWN_STEPS).first);
     let first = with_bug.iter().zip(&without).position(|(one, other)| {
         (one.node, &one.after, &one.sends, &one.events)
             != (other.node, &other.after, &other.sends, &other.events)

@@ -164,6 +164,9 @@ fn faults_stop(scenario: &AnyScenario, trace: &[AnyStep], run: &FailingRun) -> (
     if !run.cuts.is_empty() {
         remark += &scenario.with_node_names(&format!(", except for the cut {}", run.cuts));
     }
+    for node in &run.stay_down {
+        remark += &format!("; {} stays down", scenario.node_name(*node));
+    }
     (trace.len() + run.dropped, remark)
 }
 

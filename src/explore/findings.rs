@@ -18,7 +18,7 @@ use crate::recovery::{OriginVisitor, Recovery};
 use crate::scenario::facts::{Facts, Note, StopReason};
 use crate::scenario::verdict::{Evidence, Omission};
 use crate::scenario::{Bound, DETERMINISTIC, Scope, Violation};
-use crate::system::convergence::convergence_marks;
+use crate::system::convergence::{ConvergenceCheck, receivers};
 use crate::system::starts::{check_start_count, initial_step_count};
 use crate::system::untested::{
     caveats, key_caveats, missed_by_livelock, qualify, returns_to_quiescence, untested,
@@ -488,7 +488,7 @@ fn report<'a, S: Search<'a>>(
     scenario: &AnyScenario,
     limits: &Limits,
     search: S,
-    recovered: RecoveryResults,
+    mut recovered: RecoveryResults,
     ended: &SearchEnd,
     (path, waypoints): (Vec<AnyStep>, Vec<(&'static str, usize)>),
     observer: &dyn Observer,
@@ -504,6 +504,13 @@ fn report<'a, S: Search<'a>>(
         Unaccepted::default()
     };
     let (mut findings, stats) = search.finish(limits.coverage || unexpected);
+    for (undecided, _) in findings.found.extract_if(.., |(it, _)| it.is_undecided()) {
+        if limits.only.as_ref().is_none_or(|only| *only == undecided.invariant) {
+            let Violation { invariant, reason: why, .. } = undecided;
+            recovered.summaries.retain(|(name, _)| *name != invariant);
+            recovered.unknown.push(Omission::Recovery { invariant, why });
+        }
+    }
     findings.found.extend(recovered.found);
     findings.unchanged_monitors.extend(recovered.never_opened);
     // The state of a process is its whole history, which nothing merges or constrains.
@@ -628,11 +635,14 @@ fn report<'a, S: Search<'a>>(
 /// continuation comes after the trace, so the search did not count its steps.
 fn continuation_marks(scenario: &AnyScenario, found: &Found) -> Vec<&'static str> {
     let named = |invariant: &&AnyInvariant| invariant.name == found.invariant;
-    match scenario.invariants.iter().find(named).map(|invariant| &invariant.scope) {
-        Some(Scope::Converges(within, predicate)) => {
-            let (state, _) = SearchState::after_trace(scenario, &found.trace);
-            convergence_marks(scenario, &state.world.nodes, *within, &**predicate)
-        }
+    let invariant = scenario.invariants.iter().find(named);
+    if let Some(check) = invariant.and_then(ConvergenceCheck::of) {
+        let world = SearchState::after_trace(scenario, &found.trace).0.world;
+        let failure = check.failure(scenario, &world.nodes, receivers(&world));
+        return failure
+            .map_or(Vec::new(), |it| check.record((&it.case, &it), &world.nodes, 0).marks);
+    }
+    match invariant.map(|invariant| &invariant.scope) {
         Some(Scope::Recovers(..) | Scope::History(_)) => {
             let (mut state, _) = SearchState::after_trace(scenario, &found.trace);
             let lost = state.recovery_violation(scenario, Some(&found.invariant));
@@ -672,6 +682,10 @@ fn evidence(
         }
         SearchEnd::Missed(description) => {
             evidence.unreached.push(format!("the waypoint: {description}"))
+        }
+        SearchEnd::Found if findings.found.is_empty() => {
+            let reason = "the search ended at an undecided state".to_string();
+            evidence.omitted.push(Omission::Stopped(reason));
         }
         SearchEnd::Found | SearchEnd::Waypoint(_) => {
             let reason = "the search ended at what it was looking for".to_string();

@@ -44,8 +44,7 @@ impl Exploration {
         // Recovery is checked after everything else, and for each invariant separately.
         let is_unrelated = |omission: &Omission| match omission {
             Omission::FaultNotInjected(_) => {
-                !invariant.recovery_rules().is_some_and(|rules| rules.despite_loss)
-                    && invariant.max_cuts() == 0
+                !invariant.is_despite_loss() && invariant.max_cuts() == 0
             }
             Omission::Recovery { invariant: other, .. } => other != invariant.name,
             _ => false,

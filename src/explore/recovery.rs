@@ -13,11 +13,11 @@ use crate::observer::{Observer, Progress};
 use crate::protocol::Protocol;
 use crate::protocol::cuts::Cuts;
 use crate::recovery::{Batching, Origin, OriginVisitor, Recovery, RecoveryResult, RecoverySize};
+use crate::scenario::Violation;
 use crate::scenario::audit::KnownViolation;
 use crate::scenario::facts::{RecoveryBound, StopReason, UndecidedRun};
 use crate::scenario::recovery::OrderUse;
 use crate::scenario::verdict::Omission;
-use crate::scenario::{Scope, Violation};
 use crate::system::search_state::initial_monitors;
 use crate::system::untyped::{AnyInvariant, AnyScenario, AnyStep};
 use crate::system::{SearchState, Start};
@@ -80,28 +80,29 @@ pub(super) fn check_recovery<'a>(
     }
     for invariant in &scenario.invariants {
         let is_requested = limits.only.as_ref().is_none_or(|only| only == invariant.name);
-        if let Scope::Converges(within, _) = &invariant.scope
+        if let Some(rules) = invariant.convergence_rules()
             && is_requested
         {
-            let bound = RecoveryBound::Time { max: *within, loss: scenario.allows_implicit_loss() };
+            let bound = RecoveryBound::Time { max: rules.within, loss: rules.loses_all(scenario) };
             results.summaries.push((invariant.name, bound));
         }
         let Some(rules) = invariant.recovery_rules() else { continue };
         if !is_requested || !limits.all_invariants && !results.found.is_empty() {
             continue;
         }
-        let mut case = Case { scenario, limits, search, prefix, invariant, results: &mut results };
         // The most timeouts so far, or `None` once a case has not passed.
         let mut longest = Some(0);
-        let (found, unknown) = (case.results.found.len(), case.results.unknown.len());
-        for cuts in scenario.cuts_of(invariant) {
-            let timeouts = case.check(cuts, observer)?;
-            longest = longest.zip(timeouts).map(|(one, other)| one.max(other));
-            if case.results.found.len() > found
-                || case.results.stop.is_some()
-                || case.results.needs_order.contains(&invariant.name)
-            {
-                break;
+        let (found, unknown) = (results.found.len(), results.unknown.len());
+        'cases: for scenario in scenario.restart_cases() {
+            let scenario = &*scenario;
+            let mut case =
+                Case { scenario, limits, search, prefix, invariant, results: &mut results };
+            for cuts in scenario.cuts_of(invariant) {
+                let timeouts = case.check(cuts, observer)?;
+                longest = longest.zip(timeouts).map(|(one, other)| one.max(other));
+                if case.results.found.len() > found || case.results.stop.is_some() || case.results.needs_order.contains(&invariant.name) {
+                    break 'cases;
+                }
             }
         }
         // One reason is enough. A violation needs none, and another search has its own.
@@ -205,6 +206,7 @@ impl<'a, S: Search<'a>> Case<'_, S> {
                 if let Some(monitor) = scenario.monitor_index(name)
                     && scenario.has_constraint()
                     && cuts.is_empty()
+                    && !scenario.is_case_of_staying_down()
                     && !recovery.has_pending_state()
                     && !opens_within_constraint(scenario, search, prefix, monitor)
                 {
@@ -259,6 +261,9 @@ impl<'a, S: Search<'a>> Case<'_, S> {
     fn give_up(&mut self, cuts: Cuts, mut why: String) {
         if !cuts.is_empty() {
             why = self.scenario.with_node_names(&format!("with the cut {cuts}, ")) + &why;
+        }
+        if self.scenario.is_case_of_staying_down() {
+            why.insert_str(0, "if a node stays down, ");
         }
         let invariant = self.invariant.name.to_string();
         self.results.unknown.push(Omission::Recovery { invariant, why });

@@ -282,7 +282,7 @@ impl ReferenceSearch<'_> {
         // A state beyond the constraint is checked too, though it is never expanded.
         let mut is_known = false;
         for violation in
-            next.failures(scenario, LastStep::at(step.node, observations.panicked.as_ref()))
+            next.findings(scenario, LastStep::at(step.node, observations.panicked.as_ref()))
         {
             is_known |= self.findings.sets_aside(&violation);
             if self.findings.is_new(&violation) {

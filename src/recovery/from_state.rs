@@ -1,4 +1,4 @@
-//! Checks recovery from a single state, under each combination of cuts.
+//! Checks recovery from a single state, under each combination of restarts and cuts.
 
 use crate::protocol::cuts::Cuts;
 use crate::recovery::interned::InFlightFate;
@@ -15,15 +15,15 @@ use crate::util::lists::SharedSort;
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Undecided;
 
-/// Returns a run that does not recover under the first of `cases` for which a few sampled schedules
-/// show that there is one. The search for a shorter one ends after about `max` states.
+/// Returns a run that does not recover in the first case for which a few sampled schedules show that
+/// there is one. `cuts` returns those to try in a case of restarts. The search for a shorter one ends after about `max` states.
 ///
 /// # Errors
 /// Fails if there is no such run, and a sampled schedule was cut off and a search was inconclusive.
 pub(crate) fn sample_failure(
     scenario: &AnyScenario,
     invariant: &AnyInvariant,
-    cases: &[Cuts],
+    cuts: &mut dyn FnMut(&AnyScenario) -> Vec<Cuts>,
     origin: Origin<'_>,
     max: usize,
 ) -> Result<Option<FailingRun>, Undecided> {
@@ -34,11 +34,13 @@ pub(crate) fn sample_failure(
     {
         return result;
     }
-    for &cuts in cases {
-        match Recovery::new(scenario, invariant, cuts).sample_failure(origin, max) {
-            Ok(None) => {}
-            Ok(Some(run)) => return Ok(Some(run)),
-            Err(Undecided) => result = Err(Undecided),
+    for case in scenario.restart_cases().rev() {
+        for cuts in cuts(&case) {
+            match Recovery::new(&case, invariant, cuts).sample_failure(origin, max) {
+                Ok(None) => {}
+                Ok(Some(run)) => return Ok(Some(run)),
+                Err(Undecided) => result = Err(Undecided),
+            }
         }
     }
     result
@@ -52,6 +54,12 @@ impl SearchState {
         name: Option<&str>,
     ) -> Option<(Violation, FailingRun)> {
         let invariant = scenario.find_invariant(name?)?;
+        invariant.recovery_rules()?;
+        let run = scenario.restart_cases().rev().find_map(|case| self.failing_run(&case, invariant))?;
+        Some((run.failure(invariant.name), run))
+    }
+
+    fn failing_run(&self, scenario: &AnyScenario, invariant: &AnyInvariant) -> Option<FailingRun> {
         let (mut cases, origin) = (self.viable_cuts(scenario, invariant), Origin::State(self));
         let recovery = |cuts: &Cuts| Recovery::new(scenario, invariant, *cuts);
         if cases.len() > 1 {
@@ -61,8 +69,7 @@ impl SearchState {
             ranked.shared_sort_by_key(|(passes, _)| *passes);
             cases = ranked.into_iter().map(|(_, cuts)| cuts).collect();
         }
-        let run = cases.iter().find_map(|cuts| recovery(cuts).failing_run(origin))?;
-        Some((run.failure(invariant.name), run))
+        cases.iter().find_map(|cuts| recovery(cuts).failing_run(origin))
     }
 
     /// Returns the violation if a few sampled schedules show that there is one.
@@ -96,8 +103,8 @@ impl SearchState {
         let Some(invariant) = name.and_then(|name| scenario.find_invariant(name)) else {
             return Ok(None);
         };
-        let cases = self.viable_cuts(scenario, invariant);
-        let run = sample_failure(scenario, invariant, &cases, Origin::State(self), max)?;
+        let cuts = &mut |case: &AnyScenario| self.viable_cuts(case, invariant);
+        let run = sample_failure(scenario, invariant, cuts, Origin::State(self), max)?;
         Ok(run.map(|run| run.failure(invariant.name)))
     }
 
@@ -138,14 +145,16 @@ impl SearchState {
         scenario: &AnyScenario,
         invariant: &AnyInvariant,
     ) -> bool {
-        let passes = |cuts: &Cuts| {
-            let recovery = || Recovery::new(scenario, invariant, *cuts);
+        let passes = |case: &AnyScenario, cuts: Cuts| {
+            let recovery = || Recovery::new(case, invariant, cuts);
             // A search takes no samples, so it also passes if the failure needs one.
             recovery().passes_without_drift(Origin::State(self))
                 && !recovery().fails_with_samples(Origin::State(self))
         };
-        let cases = self.viable_cuts(scenario, invariant);
-        !cases.is_empty() && cases.iter().all(passes)
+        !self.viable_cuts(scenario, invariant).is_empty()
+            && scenario.restart_cases().all(|case| {
+                self.viable_cuts(&case, invariant).into_iter().all(|cuts| passes(&case, cuts))
+            })
     }
 
     /// Returns the cuts under which the system must recover from here. There are none if the invariant
@@ -155,7 +164,8 @@ impl SearchState {
         scenario: &AnyScenario,
         invariant: &AnyInvariant,
     ) -> Vec<Cuts> {
-        if self.panicked.is_some()
+        let down = self.world.nodes.iter().filter(|node| !node.up).count();
+        if self.panicked.is_some() || !scenario.is_case_for(down)
             || invariant.keeps_order() && scenario.has_drifted(&self.world.nodes)
         {
             return Vec::new();

@@ -737,7 +737,8 @@ impl<'a> InternedParts<'a> {
                 match &self.messages[message_id as usize] {
                     InFlight { to, payload: InFlightPayload::Message { from, message } } => {
                         let flight = InFlightRef::<AnyProtocol> { from: *from, to: *to, message };
-                        scenario.awaits(rule, NodeId::at(index), &flight)
+                        self.node(key, to.index()).up
+                            && scenario.awaits(rule, NodeId::at(index), &flight)
                     }
                     InFlight { payload: InFlightPayload::Report { .. }, .. } => false,
                 }

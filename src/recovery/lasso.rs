@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::protocol::NodeId;
 use crate::protocol::cuts::Cuts;
-use crate::protocol::{Act, Chooser, Envelope, Step};
 use crate::recovery::drift::Schedule;
 use crate::recovery::fairness::{Cycles, LoopFairness};
 use crate::recovery::graph::Graph;
@@ -14,7 +14,7 @@ use crate::recovery::terms::PartId;
 use crate::recovery::timing::TimerModel;
 use crate::scenario::failure::{Loss, Unrecovering};
 use crate::scenario::{Reason, Violation};
-use crate::system::untyped::{AnyScenario, AnyStep, AnyWorld};
+use crate::system::untyped::AnyStep;
 use crate::util::graph::shortest_path;
 use crate::util::lists::collect_by_insert;
 use crate::util::words::pluralize;
@@ -38,6 +38,10 @@ pub(crate) struct FailingRun {
     pub(crate) dropped: usize,
     /// The links that stay cut.
     pub(crate) cuts: Cuts,
+    /// The nodes that stay down, although the scenario has restarts.
+    pub(crate) stay_down: Vec<NodeId>,
+    /// See [`Unrecovering::had_drops`].
+    pub(super) had_drops: bool,
     /// The index of the step from which the run repeats forever; `None` if the run ends.
     pub(crate) loop_start: Option<usize>,
     /// The number of steps after which no schedule recovers.
@@ -63,62 +67,6 @@ impl FailingRun {
         self
     }
 
-    /// The search discards messages to nodes that stay down, but in a replay from `world` they
-    /// would hold back the timers that wait for them. If they do, adds the steps that drop them.
-    pub(super) fn unblocked(self, scenario: &AnyScenario, world: &AnyWorld) -> FailingRun {
-        if scenario.timing_assumptions.is_empty() || scenario.faults.restarts > 0 {
-            return self;
-        }
-        let mut out = scenario.outbox();
-        let mut take = |world: &mut AnyWorld, step: &AnyStep| {
-            out.choices.chooser = Chooser::Script(step.choices.clone());
-            // Only the last step can panic.
-            let _ = world.apply(scenario, step, &mut out);
-        };
-        let (mut undropped, mut world) = (world.clone(), world.clone());
-        let blocks = |world: &AnyWorld, step: &AnyStep| match &step.act {
-            Act::Timeout(timer) => world.blocking_assumption(scenario, step.node, timer).is_some(),
-            _ => false,
-        };
-        let mut is_blocked = false;
-        let mut steps = Vec::new();
-        // By step: its new index.
-        let mut indices = Vec::new();
-        for index in 0..=self.steps.len() {
-            for to in scenario
-                .node_ids()
-                .filter(|_| index < self.steps.len() || self.loop_start.is_some())
-            {
-                while !world.nodes[to.index()].up
-                    && let Some(envelope) = world.mail[to.index()].envelopes().first()
-                {
-                    let Envelope { from, message } = envelope.clone();
-                    let drop = Step::new(to, Act::Drop { from, message });
-                    take(&mut world, &drop);
-                    steps.push(drop);
-                }
-            }
-            indices.push(steps.len());
-            if let Some(step) = self.steps.get(index) {
-                is_blocked |= blocks(&undropped, step);
-                take(&mut undropped, step);
-                take(&mut world, step);
-                steps.push(step.clone());
-            }
-        }
-        // The first round of a loop may block the second.
-        let cycle = &self.steps[self.loop_start.unwrap_or(self.steps.len())..];
-        if !is_blocked
-            && !cycle.iter().any(|step| blocks(&undropped, step) && !blocks(&world, step))
-        {
-            return self;
-        }
-        let moved = |index: usize| indices.get(index).copied().unwrap_or(steps.len());
-        let loop_start = self.loop_start.map(moved);
-        let unrecoverable_at = self.unrecoverable_at.map(|at| if at == 0 { 0 } else { moved(at) });
-        FailingRun { steps, loop_start, unrecoverable_at, ..self }
-    }
-
     /// Returns the failure of `invariant` that this run shows.
     pub(crate) fn failure(&self, invariant: &str) -> Violation {
         let ending = match self.loop_start {
@@ -134,6 +82,7 @@ impl FailingRun {
             cuts: self.cuts,
             loss: if self.dropped > 0 { Loss::Messages(self.dropped) } else { Loss::None },
             ending: Some(ending),
+            had_drops: self.had_drops,
             could_recover: self.can_recover && self.loop_start.is_some(),
             replaces: self.replaces.as_ref().map(|run| run.failure(invariant)),
         })

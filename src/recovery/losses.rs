@@ -22,9 +22,15 @@ impl Recovery<'_> {
         };
         let mut drops = self.drops(world, fate);
         let InternedParts { scenario, cuts, .. } = self.graph.parts;
-        let run = FailingRun { dropped: drops.len(), cuts, ..run };
+        let down = Vec::from_iter(scenario.node_ids().filter(|id| !world.nodes[*id].up));
+        let had_drops = run.loop_start.is_some()
+            && !down.is_empty()
+            && !scenario.timing_assumptions.is_empty()
+            && scenario.faults.restarts == 0;
+        let stay_down = if scenario.is_case_of_staying_down() { down } else { Vec::new() };
+        let run = FailingRun { dropped: drops.len(), cuts, stay_down, had_drops, ..run };
         drops.extend(self.losses_to_cuts(world));
-        let run = run.after_dropping(drops).unblocked(scenario, world);
+        let run = run.after_dropping(drops);
 
         let parts = &mut self.graph.parts;
         if parts.usage.has(AdapterUse::MachineKey) {

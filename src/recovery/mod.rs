@@ -8,7 +8,8 @@
 //!   them. On set links, a third loses all but those that can circulate forever;
 //! - a message to a node that is down is delivered after the restart or, where the scenario allows
 //!   it, lost;
-//! - nodes that are down restart if the scenario has restarts, and otherwise never;
+//! - nodes that are down restart if the scenario has restarts, and otherwise never. If it allows
+//!   both, each of its `restart_cases` has a search of its own;
 //! - a link that stays cut loses every message. Each combination of cuts has a search of its own;
 //! - no connection is reset, Byzantine nodes are silent, and a perfect failure detector keeps reporting;
 //! - with TCP, a send to a node that stays down or cut off fails, after any delay;

@@ -112,9 +112,13 @@ impl InternedParts<'_> {
     }
 
     /// Replaces `key` with what the invariant may read of an origin: its nodes and obligations. Returns
-    /// whether the cuts leave a majority of its nodes connected.
+    /// whether the case applies to it, and the cuts leave a majority of its nodes connected.
     pub(super) fn begin_key(&mut self, origin: Origin<'_>, key: &mut Key) -> bool {
         self.intern_origin(origin, key);
+        let down = key[..self.scenario.nodes].iter().filter(|id| !self.node_of(**id).1.up);
+        if self.scenario.is_case_of_staying_down() && !self.scenario.is_case_for(down.count()) {
+            return false;
+        }
         let Some(links) = self.connectivity(key) else { return true };
         let is_viable = *self.origins.viable.entry(links.live).or_insert_with(|| links.is_viable());
         if is_viable {

@@ -7,7 +7,7 @@ use crate::protocol::Protocol;
 use crate::scenario::facts::{Facts, Note};
 use crate::scenario::unreplayable::remedy;
 use crate::scenario::verdict::Verdict;
-use crate::scenario::{DETERMINISTIC, Faults, InvariantKind};
+use crate::scenario::{DETERMINISTIC, InvariantKind};
 use crate::simulate::plan::injectable::fault_notes;
 use crate::simulate::plan::traits::RunTraits;
 use crate::simulate::run::clock::clamped_clocks;
@@ -103,7 +103,6 @@ pub(crate) fn simulated_facts(
         notes.push(remedy(scenario).to_string());
     }
     notes.extend(audit_note(scenario, &simulated.verdict));
-    notes.extend(stall_note(scenario, simulated));
     notes.extend(pause_note(scenario, campaign, simulated));
     notes.extend(guard_note(scenario, &simulated.verdict));
 
@@ -212,25 +211,9 @@ pub(crate) fn pause_note(
     ))
 }
 
-/// Returns a note if a timing assumption may be the cause of a stall.
-pub(crate) fn stall_note(scenario: &AnyScenario, simulated: &Simulation) -> Option<String> {
-    blocked_timers(scenario)
-        .filter(|_| simulated.failure.as_ref().is_some_and(|failure| failure.stalls))
-}
-
-/// Returns a note if a timing assumption may hide what a timeout does after a permanent crash.
-pub(crate) fn blocked_timers(scenario: &AnyScenario) -> Option<String> {
-    let note = "a message to a node that stays down holds back the timers that wait for it; allow \
-                drops to check those timeouts";
-    let stays_in_flight =
-        matches!(scenario.faults, Faults { crashes: 1.., restarts: 0, drops: 0, .. })
-            && !scenario.ignores_dead_receivers();
-    (stays_in_flight && !scenario.timing_assumptions.is_empty()).then(|| note.to_string())
-}
-
 /// Returns the notes on a pass that apply to both engines.
 pub(crate) fn scenario_notes(scenario: &AnyScenario) -> Vec<String> {
-    let mut notes = Vec::from_iter(blocked_timers(scenario));
+    let mut notes = Vec::new();
     let recovers = scenario.has_invariant(InvariantKind::Recovers)
         || scenario.has_invariant(InvariantKind::Converges);
     if scenario.invariants.iter().any(|invariant| invariant.is_stability()) {

@@ -24,8 +24,13 @@ pub struct Faults {
     #[doc(alias = "max_crashes")]
     pub crashes: u16,
     /// The number of restarts with the node's durable state.
+    ///
+    /// After faults stop, `crashes − restarts` nodes may stay down, and liveness must hold without
+    /// them. None stays down if this is [`Faults::ANY`].
     pub restarts: u16,
-    /// The number of restarts with an empty disk.
+    /// The number of restarts with an empty disk. A sampled run loses at most this many disks too.
+    ///
+    /// Nothing forces a wipe, so it does not reduce the number of nodes that may stay down.
     pub wipes: u16,
     /// The number of lost messages.
     #[doc(alias = "lossy_network")]

@@ -224,7 +224,8 @@ impl<P: Protocol> Scenario<P> {
     }
 
     /// Adds a timing assumption: the timers for which `of` returns `true` do not fire at a node
-    /// while `awaits` returns `true` for that node and some message in flight.
+    /// while `awaits` returns `true` for that node and some message in flight. No timer waits for a
+    /// message to a node that is down.
     ///
     /// `description` describes the assumption and is printed with every verdict.
     pub fn timers_wait_for(

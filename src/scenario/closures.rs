@@ -74,8 +74,12 @@ impl<P: Protocol> Invariant<P> {
         recovered: impl Fn(&P, &Nodes<P>) -> InvariantResult + Send + Sync + 'static,
     ) -> Invariant<P> {
         let predicate = FunctionId::of(&recovered);
-        Invariant::new(name, description, Scope::Converges(within, Arc::new(recovered)))
-            .with_id(predicate)
+        Invariant::new(
+            name,
+            description,
+            Scope::Converges(super::ConvergenceRules::new(within), Arc::new(recovered)),
+        )
+        .with_id(predicate)
     }
 
     /// Like [`recovers`](Self::recovers), for closures that [capture](crate::Invariant#capturing-variables).

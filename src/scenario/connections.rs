@@ -129,12 +129,6 @@ impl<P: Protocol> Scenario<P> {
         connections.record_backlog(me, &mut node.state, &outlines);
     }
 
-    /// Whether a timing assumption ignores the messages to a node that is down. It stays down, and no
-    /// step could lose them.
-    pub(crate) fn ignores_dead_receivers(&self) -> bool {
-        self.faults.restarts == 0 && self.faults.wipes == 0 && self.has_revised_tcp()
-    }
-
     /// Returns the connections of a scenario that has them.
     pub(crate) fn connections(&self) -> &dyn Connections<P> {
         self.protocol.connections().expect("it has connections")
@@ -285,10 +279,7 @@ impl<P: Protocol> Scenario<P> {
         if !self.has_connections() {
             return Ok(());
         }
-        let despite_loss = self
-            .invariants
-            .iter()
-            .any(|invariant| invariant.recovery_rules().is_some_and(|rules| rules.despite_loss));
+        let despite_loss = self.invariants.iter().any(|invariant| invariant.is_despite_loss());
         let conflicts = [
             (self.links != Links::Fifo, "`links`"),
             (self.faults.drops > 0, "`drops` from the faults"),

@@ -214,9 +214,13 @@ impl<P: Protocol> Scenario<P> {
     /// Returns the scenario without `despite_cuts` and `despite_loss`.
     pub(crate) fn without_lasting_faults(&self) -> Scenario<P> {
         let mut healed = self.clone();
-        for invariant in healed.invariants.iter_mut().filter(|it| it.recovery_rules().is_some()) {
-            let rules = invariant.recovery_rules_mut("a lasting fault");
-            (rules.cuts, rules.despite_loss) = (CutRule::UpTo(0), false);
+        for invariant in &mut healed.invariants {
+            if let Some(despite_loss) = invariant.despite_loss_mut() {
+                *despite_loss = false;
+            }
+            if invariant.recovery_rules().is_some() {
+                invariant.recovery_rules_mut("a lasting fault").cuts = CutRule::UpTo(0);
+            }
         }
         healed
     }

@@ -287,7 +287,7 @@ impl fmt::Display for RecoveryBound {
                 } else {
                     " without messages in flight"
                 };
-                write!(f, "within {max} on one timed run from each state{messages}")
+                write!(f, "within {max} on one sampled run from each state{messages}")
             }
         }
     }
@@ -316,7 +316,8 @@ pub enum Note {
     /// No run accepted these `inputs` of a client's script, which begin at the index `first`.
     #[non_exhaustive]
     NeverAccepted { client: ClientId, first: usize, inputs: Vec<String> },
-    /// Liveness was not checked with a node that stays down, because the scenario has restarts.
+    /// Liveness was not checked with a node that stays down, because the scenario has as many restarts
+    /// as crashes.
     NodesRestart,
     /// The counterexample of this liveness property fails only if timers drift from their delays.
     DriftingTimers(&'static str),

@@ -13,7 +13,7 @@ use crate::scenario::monitor::{LiftedMonitor, Projection};
 use crate::scenario::recovery::RecoveryConfig;
 use crate::scenario::temporal::{InnerLiveness, LivenessProperty};
 use crate::scenario::text::intern;
-use crate::scenario::{CheckFactory, FunctionId, RecoveryRules, RefinementKind};
+use crate::scenario::{CheckFactory, ConvergenceRules, FunctionId, RecoveryRules, RefinementKind};
 
 pub use crate::scenario::goal::Goal;
 pub(crate) use crate::scenario::goal::GoalCondition;
@@ -201,7 +201,7 @@ pub(crate) enum Scope<P: Protocol> {
     Nodes(Arc<NodesFn<P, InvariantResult>>),
     World(Arc<WorldFn<P, InvariantResult>>),
     Quiescent(Arc<NodesFn<P, InvariantResult>>),
-    Converges(Span, Arc<NodesFn<P, InvariantResult>>),
+    Converges(ConvergenceRules, Arc<NodesFn<P, InvariantResult>>),
     Recovers(RecoveryRules, Arc<NodesFn<P, InvariantResult>>),
     Temporal(Arc<dyn LivenessProperty<P>>),
     History(Box<dyn Monitor<P>>),
@@ -297,24 +297,24 @@ impl<P: Protocol> Invariant<P> {
         Invariant::quiescent_capturing(name, description, check).with_predicate(check as usize)
     }
 
-    /// Creates a limited liveness property: from every reachable combination of node states, *one*
-    /// fair, timed run without further faults must reach a state in which `recovered` holds, within
-    /// `within` of virtual time.
+    /// Creates a sampled liveness property: after faults stop, *one* fair, timed run from each state
+    /// must reach a state in which `recovered` holds, within `within` of virtual time.
     ///
-    /// This is weaker than "eventually", because other schedules are not tried;
-    /// [`recovers`](Invariant::recovers) tries them all.
+    /// A pass is no proof, because other schedules are not tried; [`recovers`](Invariant::recovers)
+    /// tries them all. A search uses one seed for the delays of timers and the choices of handlers,
+    /// and each simulated run uses another.
     ///
-    /// The run starts by **dropping all messages in flight**, even if the fault budget has no
-    /// drops. That does not apply on FIFO links, with
-    /// [`timers_wait_for`](crate::Scenario::timers_wait_for), or with
-    /// [`lost_only_when_down`](crate::Scenario::lost_only_when_down). In those cases it starts only
-    /// from states in which no running node has a message waiting, deferred or not. Without drops,
-    /// the same applies to nodes that will restart.
+    /// The run starts only from states without messages in flight. With
+    /// [`despite_loss`](Invariant::despite_loss) or on [set links](crate::Links::Set), it starts from
+    /// every state, and loses those messages. Nodes restart or stay down as for `recovers`. Clients
+    /// send nothing, but a perfect failure detector reports.
     ///
-    /// Nodes that are down restart if the scenario allows restarts. Clients send nothing, but a
-    /// perfect failure detector reports. Simulation checks this once per run: when faults stop, or
-    /// else in the first quiescent state after that. A run without one must converge from its last
-    /// state, with the messages in flight delivered, or the simulation is inconclusive.
+    /// A message takes 10 ms, or less if timeouts or `within` are short. A run that has neither
+    /// converged nor reached its deadline after 200,000 steps makes the check inconclusive.
+    ///
+    /// Simulation checks this once per run, in the first such state after faults stop. A run without
+    /// one must converge from its last state, with the messages in flight delivered, or the simulation
+    /// is inconclusive.
     ///
     /// ```
     /// use splitbrain::{Invariant, Protocol, Units, violated};
@@ -332,7 +332,7 @@ impl<P: Protocol> Invariant<P> {
         within: Span,
         recovered: fn(&P, &Nodes<P>) -> InvariantResult,
     ) -> Invariant<P> {
-        Invariant::new(name, description, Scope::Converges(within, Arc::new(recovered)))
+        Invariant::converges_capturing(name, description, within, recovered)
             .with_predicate(recovered as usize)
     }
 
@@ -342,7 +342,7 @@ impl<P: Protocol> Invariant<P> {
     /// After faults stop, the messages in flight are delivered in any order, no node crashes, and a
     /// timer fires only when no message can be delivered. Timers then keep their delays, and those of one
     /// node also keep their order before, unless the property must hold [despite drift](Invariant::despite_drift).
-    /// Clients send nothing, nodes that are down restart if the scenario allows restarts, and a
+    /// Clients send nothing, nodes that are down restart or [stay down](crate::Faults::restarts), and a
     /// [perfect failure detector](crate::Scenario::input_guard_about) keeps reporting.
     ///
     /// Messages are lost only as the scenario allows: by its [`drops`](crate::Faults::drops), on
@@ -416,9 +416,9 @@ impl<P: Protocol> Invariant<P> {
             .with_predicate(stable as usize)
     }
 
-    /// Makes [`responds`](Invariant::responds), [`recovers`](Invariant::recovers) or
-    /// [`stabilizes`](Invariant::stabilizes) also cover message loss, whatever the scenario's
-    /// budget of drops is. Unlike a budget, this adds no states to the main search.
+    /// Makes [`responds`](Invariant::responds), [`recovers`](Invariant::recovers),
+    /// [`stabilizes`](Invariant::stabilizes) or [`converges`](Invariant::converges) also cover message
+    /// loss, whatever the scenario's budget of drops is. Unlike a budget, this adds no states to the main search.
     ///
     /// A message to a node that is down may be lost. So may all messages in flight at the moment
     /// when faults stop, unless the links are FIFO, timers wait for messages, or the scenario
@@ -432,7 +432,13 @@ impl<P: Protocol> Invariant<P> {
     #[must_use]
     #[track_caller]
     pub fn despite_loss(mut self) -> Invariant<P> {
-        self.recovery_rules_mut("despite_loss").despite_loss = true;
+        let name = self.name;
+        let Some(despite_loss) = self.despite_loss_mut() else {
+            panic!(
+                "`{name}`: despite_loss applies only to responds, recovers, stabilizes and converges"
+            )
+        };
+        *despite_loss = true;
         self
     }
 
@@ -468,6 +474,20 @@ impl<P: Protocol> Invariant<P> {
             self.name
         );
         Invariant { despite_drift: true, ..self }
+    }
+
+    /// Returns the setting of [`despite_loss`](Self::despite_loss), if this kind of invariant has it.
+    pub(crate) fn despite_loss_mut(&mut self) -> Option<&mut bool> {
+        match (&mut self.scope, &mut self.responses) {
+            (Scope::Recovers(rules, _), _) | (_, Some(rules)) => Some(&mut rules.despite_loss),
+            (Scope::Converges(rules, _), _) => Some(&mut rules.despite_loss),
+            _ => None,
+        }
+    }
+
+    pub(crate) fn is_despite_loss(&self) -> bool {
+        self.recovery_rules().is_some_and(|rules| rules.despite_loss)
+            || self.convergence_rules().is_some_and(|rules| rules.despite_loss)
     }
 
     /// Returns the rules that the builder method `setting` changes.
@@ -550,7 +570,7 @@ impl<P: Protocol> Invariant<P> {
                     if is_working { Ok(()) } else { check(outer, nodes) }
                 }))
             }
-            Scope::Converges(within, recovered) => Scope::Converges(within, lift_check(recovered)),
+            Scope::Converges(rules, recovered) => Scope::Converges(rules, lift_check(recovered)),
             Scope::Recovers(rules, recovered) => Scope::Recovers(rules, lift_check(recovered)),
             Scope::World(check) => {
                 Scope::World(Arc::new(move |outer: &O, world| check(outer.inner(), &inner(world))))
@@ -641,7 +661,7 @@ impl<P: Protocol> Clone for Scope<P> {
             Scope::Nodes(check) => Scope::Nodes(Arc::clone(check)),
             Scope::World(check) => Scope::World(Arc::clone(check)),
             Scope::Quiescent(check) => Scope::Quiescent(Arc::clone(check)),
-            Scope::Converges(within, recovered) => Scope::Converges(*within, Arc::clone(recovered)),
+            Scope::Converges(rules, recovered) => Scope::Converges(*rules, Arc::clone(recovered)),
             Scope::Recovers(rules, recovered) => Scope::Recovers(*rules, Arc::clone(recovered)),
             Scope::Temporal(property) => Scope::Temporal(Arc::clone(property)),
             Scope::History(monitor) => Scope::History(monitor.clone_box()),

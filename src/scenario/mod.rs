@@ -15,7 +15,9 @@
 //! - `sampled_inputs`: which inputs of a strategy a run and a search get.
 //! - `byzantine`, `connections`: the wrappers of a protocol; `wrapped`: what they share;
 //!   `lifted`: converts rules for them, and for type erasure.
-//! - `cuts`: the links that stay cut after faults stop.
+//! - `cuts`: the links that stay cut after faults stop; `lasting`: the nodes that stay down, and the
+//!   disks that are lost.
+//! - `convergence`: the settings of `converges`.
 //! - `failure`: a violation, with its cause and the faults and settings that it depends on.
 //! - `verdict`: the result of a check; `facts`: the notes that qualify it; `unreplayable`: a
 //!   failure that has no counterexample.
@@ -41,6 +43,7 @@ pub(crate) mod byzantine;
 pub(crate) mod capturing;
 pub(crate) mod clients;
 pub(crate) mod connections;
+pub(crate) mod convergence;
 pub(crate) mod cuts;
 pub(crate) mod document;
 pub(crate) mod facts;
@@ -50,6 +53,7 @@ mod from_stateright;
 mod goal;
 mod guards;
 pub(crate) mod incremental;
+pub(crate) mod lasting;
 pub(crate) mod lifted;
 mod monitor;
 pub(crate) mod rebuilding;
@@ -74,12 +78,14 @@ mod closures;
 pub(crate) use crate::util::function_id::FunctionId;
 pub(crate) use budget::{Bound, BudgetUsage, Faults, TimerBound};
 pub(crate) use clients::EventUse;
+pub(crate) use convergence::ConvergenceRules;
 pub(crate) use failure::{CheckResult, Reason, Violation};
 pub(crate) use guards::InputGuard;
 pub(crate) use incremental::CheckFactory;
 pub(crate) use invariant::{
     DETERMINISTIC, Invariant, InvariantKind, MonitorState, NO_PANIC, NodesFn, Scope,
 };
+pub(crate) use lasting::StayDown;
 pub(crate) use recovery::RecoveryRules;
 pub(crate) use refinement::{AbstractState, RefinementKind};
 pub(crate) use simulation::{FaultKinds, Operations, SampledOperation, SimulationConfig};
@@ -142,6 +148,7 @@ pub struct Scenario<P: Protocol> {
     pub(crate) input_guards: Vec<InputGuard<P>>,
     /// The fault budget of exploration. It also sets the default kinds of fault in simulation.
     pub faults: Faults,
+    pub(crate) stay_down: StayDown,
     /// The nodes that may crash; all of them if `None`.
     pub may_crash: Option<Vec<NodeId>>,
     /// Whether the network is assumed to lose only messages to nodes that are down.
@@ -318,10 +325,9 @@ impl<P: Protocol> Scenario<P> {
 
     /// Returns the name of the first invariant that is checked only in quiescent states.
     pub(crate) fn quiescent_invariant(&self) -> Option<&'static str> {
-        let waits = |invariant: &&Invariant<P>| match invariant.kind() {
-            InvariantKind::Quiescent => true,
-            InvariantKind::Converges => !self.allows_implicit_loss(),
-            _ => false,
+        let waits = |invariant: &&Invariant<P>| {
+            invariant.kind() == InvariantKind::Quiescent
+                || invariant.convergence_rules().is_some_and(|rules| !rules.loses_all(self))
         };
         self.invariants.iter().find(waits).map(|invariant| invariant.name)
     }
@@ -332,12 +338,14 @@ impl<P: Protocol> Scenario<P> {
         self.links != Links::Fifo && self.timing_assumptions.is_empty() && !self.lost_only_when_down
     }
 
-    /// Whether `converges` must not lose a message to a node that is down, because it waits for
-    /// the restart.
-    pub(crate) fn delivers_after_restart(&self) -> bool {
-        let may_lose =
-            self.allows_implicit_loss() || self.faults.drops > 0 || self.links == Links::Set;
-        self.faults.restarts > 0 && !may_lose
+    /// Whether all messages in flight may be lost at the moment when faults stop.
+    pub(crate) fn may_lose_all(&self, despite_loss: bool) -> bool {
+        self.allows_implicit_loss() && (despite_loss || self.links == Links::Set)
+    }
+
+    /// Whether a message may then be lost because it reaches its node before the node restarts.
+    pub(crate) fn may_lose_while_down(&self, despite_loss: bool) -> bool {
+        despite_loss || self.links == Links::Set || self.faults.drops > 0
     }
 
     /// Returns the scenario reduced to its first `nodes` nodes, without references to the others.
@@ -406,6 +414,7 @@ impl<P: Protocol> Scenario<P> {
         self.faults.crashes = self.faults.crashes.max(needed);
         self.faults.restarts = self.faults.restarts.max(needed);
         self.faults.wipes = count(Act::Wiped);
+        self.stay_down = StayDown::AtMost(0);
         if let Some(kinds) = &mut self.simulation.kinds {
             (kinds.crashes, kinds.wipes) = (true, false);
         }

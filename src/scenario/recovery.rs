@@ -68,12 +68,12 @@ impl RecoveryRules {
 
     /// Whether all messages in flight may be lost at the moment when faults stop.
     pub(crate) fn may_lose_all<P: Protocol>(self, scenario: &Scenario<P>) -> bool {
-        scenario.allows_implicit_loss() && (self.despite_loss || scenario.links == Links::Set)
+        scenario.may_lose_all(self.despite_loss)
     }
 
     /// Whether a message may be lost because it reaches its node before the node restarts.
     pub(crate) fn may_lose_while_down<P: Protocol>(self, scenario: &Scenario<P>) -> bool {
-        self.despite_loss || scenario.links == Links::Set || scenario.faults.drops > 0
+        scenario.may_lose_while_down(self.despite_loss)
     }
 
     /// Returns the loss that a search covers, or `None` for a transition system.
@@ -168,8 +168,7 @@ impl<P: Protocol> Scenario<P> {
             return None;
         }
         let invariant = self.invariants.iter().find(|invariant| {
-            only.is_none_or(|only| only == invariant.name)
-                && invariant.recovery_rules().is_some_and(|rules| rules.despite_loss)
+            only.is_none_or(|only| only == invariant.name) && invariant.is_despite_loss()
         })?;
         let cause =
             if self.links == Links::Fifo { "on FIFO links" } else { "under timers_wait_for" };

@@ -342,8 +342,8 @@ impl<P: Protocol> Scenario<P> {
     ///   and exploration tries every order.
     /// - Loss, partitions, duplication and wiped disks are allowed if the [fault
     ///   budget](Scenario::faults) or [`Links::Set`] allows them.
-    /// - Crashes are allowed if the budget has crashes. If it has no restarts, up to that many nodes
-    ///   crash and stay down.
+    /// - Crashes are allowed if the budget has crashes. Up to `crashes − restarts` nodes stay down,
+    ///   and no other crash occurs if it has no restarts. At most `wipes` disks are lost.
     /// - On [connections](Scenario::with_connections), a loss may cause a reset, and is allowed if their
     ///   budget has one. Partitions are always allowed, and nothing is ever duplicated.
     ///

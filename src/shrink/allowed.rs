@@ -25,6 +25,8 @@ pub(super) struct Allowed {
     awaits_handshakes: bool,
     /// The most nodes that are down at its end, if they then stay down.
     pub(super) max_down: Option<usize>,
+    /// The most disks that it loses.
+    max_wipes: Option<usize>,
     /// The kinds of fault that it may have besides those of the budget.
     pub(super) faults: ExtraFaults,
     /// Its clients skip no request, and wait for their answers if they must.
@@ -44,10 +46,11 @@ impl Allowed {
             return Allowed::default();
         }
         let max_down = max_down(scenario, trace, violation);
+        let max_wipes = scenario.lasting_faults().wipes.map(|max| wipes(trace).max(max.into()));
         let origin = match source {
             Source::Run(origin) => Some(origin),
             Source::Search => None,
-            Source::Other => return Allowed { max_down, ..Allowed::default() },
+            Source::Other => return Allowed { max_down, max_wipes, ..Allowed::default() },
         };
         let constrained = is_constrained(scenario, trace, violation);
         if origin.is_none() && is_within_bounds(scenario, trace) {
@@ -57,6 +60,7 @@ impl Allowed {
         let requests = Requests::of(scenario, trace, repeats);
         Allowed {
             max_down,
+            max_wipes,
             constrained,
             awaits_handshakes: awaits_handshakes(scenario, trace),
             available: is_available(scenario, trace),
@@ -77,6 +81,7 @@ impl Allowed {
             && (!self.available || is_available(scenario, trace))
             && (!self.awaits_handshakes || awaits_handshakes(scenario, trace))
             && self.max_down.is_none_or(|max| down_after(trace).len() <= max)
+            && self.max_wipes.is_none_or(|max| wipes(trace) <= max)
             && (!self.searched || is_within_bounds(scenario, trace))
             && (!self.constrained || is_constrained(scenario, trace, violation))
     }
@@ -84,8 +89,8 @@ impl Allowed {
 
 /// Returns how many nodes may be down at the end of a shorter trace, if they then stay down.
 ///
-/// This is the only number of a fault budget that a simulation obeys. A run in which nodes come
-/// back may exceed it until faults stop.
+/// A run in which nodes come back may exceed it until faults stop. With restarts, the check of
+/// recovery applies the number itself.
 fn max_down(scenario: &AnyScenario, trace: &[AnyStep], violation: &Violation) -> Option<usize> {
     let stay_down = if is_recovery(scenario, &violation.invariant) {
         scenario.faults.restarts == 0
@@ -94,6 +99,10 @@ fn max_down(scenario: &AnyScenario, trace: &[AnyStep], violation: &Violation) ->
         scenario.permanent_crashes().is_some() && !trace.iter().any(comes_back)
     };
     stay_down.then(|| down_after(trace).len().max(scenario.faults.crashes.into()))
+}
+
+fn wipes(trace: &[AnyStep]) -> usize {
+    trace.iter().filter(|step| step.act == AnyAct::Wiped).count()
 }
 
 /// Returns whether at most the last step leaves the state constraint. Faults stop only within it.

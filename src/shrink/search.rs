@@ -234,6 +234,7 @@ pub(super) fn within_budget_of(scenario: &AnyScenario, trace: &[AnyStep]) -> Any
         bounded.timers.push(AnyTimerRule { firing: TimerBound::Times(resets), ..rule.clone() });
     }
     bounded.faults = faults;
+    bounded.stay_down = crate::scenario::StayDown::AtMost(scenario.max_staying_down());
     bounded.scripts = scripts;
     bounded.clocks.until = ticks.into_iter().max().unwrap_or(0);
     bounded

@@ -24,7 +24,7 @@ impl IgnoredBound {
     pub fn between(one: &AnyScenario, other: &AnyScenario) -> Option<IgnoredBound> {
         let scripts = |it: &AnyScenario| format!("{:?}", it.scripts);
         let runs = |it: &AnyScenario| {
-            let faults = (it.simulated_faults(), it.permanent_crashes());
+            let faults = (it.simulated_faults(), it.lasting_faults());
             let scripts = (!it.generates_requests()).then(|| scripts(it));
             let clocks = (it.clocks.of.clone(), it.clocks.apart, it.clocks.tick);
             let config = &it.simulation;

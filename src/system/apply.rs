@@ -148,10 +148,9 @@ impl<P: Protocol> World<P> {
     }
 
     /// Returns whether the timing assumption at index `rule` makes `me` wait for a message in
-    /// flight.
+    /// flight to a node that is up.
     fn awaits_in_flight(&self, scenario: &Scenario<P>, rule: usize, me: NodeId) -> bool {
-        let can_arrive = |to: usize| self.nodes[to].up || !scenario.ignores_dead_receivers();
-        self.mail.iter().enumerate().filter(|(to, _)| can_arrive(*to)).any(|(to, mailbox)| {
+        self.mail.iter().enumerate().filter(|(to, _)| self.nodes[*to].up).any(|(to, mailbox)| {
             mailbox.envelopes().iter().any(|Envelope { from, message }| {
                 let in_flight = InFlightRef { from: *from, to: NodeId::at(to), message };
                 scenario.awaits(rule, me, &in_flight)

@@ -16,8 +16,6 @@ pub(crate) struct Checks<'a, P: Protocol> {
     always: Vec<Check<'a, P>>,
     /// Checked when no message can be delivered.
     quiescent: Vec<&'a Invariant<P>>,
-    /// Checked in states from which the protocol must converge.
-    convergence: Vec<&'a Invariant<P>>,
 }
 
 /// An invariant that is checked after every step.
@@ -32,8 +30,7 @@ struct Check<'a, P: Protocol> {
 impl<'a, P: Protocol> Checks<'a, P> {
     /// Creates the checks for a new run.
     pub(crate) fn new(scenario: &'a Scenario<P>) -> Checks<'a, P> {
-        let mut checks =
-            Checks { always: Vec::new(), quiescent: Vec::new(), convergence: Vec::new() };
+        let mut checks = Checks { always: Vec::new(), quiescent: Vec::new() };
         for invariant in &scenario.invariants {
             let incremental = invariant.incremental.as_ref().map(CheckFactory::create);
             match &invariant.scope {
@@ -41,9 +38,8 @@ impl<'a, P: Protocol> Checks<'a, P> {
                     checks.always.push(Check { invariant, incremental, passes: 0 });
                 }
                 Scope::Quiescent(_) => checks.quiescent.push(invariant),
-                Scope::Converges(..) => checks.convergence.push(invariant),
-                // The run checks it when its faults stop.
-                Scope::Recovers(..) => {}
+                // The run checks these when its faults stop.
+                Scope::Converges(..) | Scope::Recovers(..) => {}
                 // No run can check it, and the campaign reports that.
                 Scope::Temporal(_) => {}
                 // Monitors check these as they observe the steps.
@@ -74,9 +70,6 @@ impl<'a, P: Protocol> Checks<'a, P> {
 
         let passes = |invariant: &&Invariant<P>| holds(invariant, scenario, world, None);
         if scope.quiescent && !self.quiescent.is_empty() && !self.quiescent.iter().all(passes) {
-            return false;
-        }
-        if scope.must_converge && !self.convergence.iter().all(passes) {
             return false;
         }
         !scope.observed || monitors.iter().all(|monitor| monitor.violation.is_none())
@@ -167,12 +160,7 @@ fn evaluate<P: Protocol>(
         }
         (Scope::Nodes(check) | Scope::Quiescent(check), _) => check(protocol, nodes),
         (Scope::World(check), _) => check(protocol, world),
-        (Scope::Converges(..), _) if invariant.keeps_order() && scenario.has_drifted(nodes) => {
-            Ok(())
-        }
-        (Scope::Converges(within, predicate), _) => {
-            return check_converges(scenario, nodes, *within, predicate);
-        }
+        (Scope::Converges(..), _) => return check_converges(scenario, world, invariant),
         (Scope::Recovers(..) | Scope::Temporal(_) | Scope::History(_), _) => Ok(()),
     };
     // `map_err` costs a call in an unoptimised crate.

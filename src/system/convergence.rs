@@ -2,100 +2,187 @@
 //! must reach a state in which the invariant holds. It need not keep holding.
 //!
 //! A protocol that hangs violates no safety property, and `recovers` has to search every schedule.
-//! This check lies between the two. From every reached tuple of nodes it simulates *one* run
-//! without further faults: messages take [`LATENCY`], and each node samples its timer delays and
-//! choices from its own random stream. A pass therefore means "this run converges from every
-//! reached state", not "every run eventually converges".
+//! This check lies between the two. It simulates *one* run without further faults, in which each
+//! node samples its timer delays and choices from its own random stream. So a pass is a sample.
 //!
-//! - The messages in flight at the start are lost if the scenario may lose any message
-//!   (`Scenario::allows_implicit_loss`). Otherwise, as on FIFO links or with timing assumptions that depend
-//!   on messages, only states without messages in flight are checked.
-//! - Nodes that are down restart if the scenario has restarts, and otherwise stay down. Messages
-//!   wait for the restart, unless they may be lost (`Scenario::delivers_after_restart`).
+//! - The run has no message in flight at its start. `ConvergenceRules::can_start` says from which
+//!   states that is allowed.
+//! - Nodes that are down restart or stay down, as each of `Scenario::restart_cases` says.
+//! - Messages take [`LATENCY`]. If the run misses its deadline, and that latency is long for the timers
+//!   or the deadline, a run with a shorter one decides.
 //! - Byzantine nodes and clients are silent. A perfect failure detector (`InputGuard::About`) keeps
 //!   reporting the nodes that are down, at intervals that double.
 
+use std::borrow::Cow;
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 use std::sync::Arc;
 
 use rand_chacha::ChaCha8Rng;
-use splitbrain_invariants::{InvariantError, InvariantResult};
+use splitbrain_invariants::InvariantResult;
 
 use crate::protocol::Mailbox;
 use crate::protocol::connections::Outage;
 use crate::protocol::mailbox::Deferred;
 use crate::protocol::node::try_user_code;
 use crate::protocol::{
-    Chooser, Delay, Envelope, NodeId, Nodes, Occurrence, Outbox, Protocol, Shared, Span,
+    Chooser, Delay, Envelope, NodeId, Occurrence, Outbox, Protocol, Shared, Span, World,
 };
-use crate::scenario::{CheckResult, NodesFn, Reason, Scenario};
+use crate::scenario::convergence::Receivers;
+use crate::scenario::failure::Cause;
+use crate::scenario::{CheckResult, ConvergenceRules, Invariant, NodesFn, Reason, Scenario, Scope};
 use crate::system::untyped::{
-    AnyNode, AnyNodes, AnyOccurrence, AnyOutbox, AnyProtocol, AnyScenario, AnyWorld, Value,
-    untyped_nodes, untyped_predicate,
+    AnyInvariant, AnyNode, AnyNodes, AnyOccurrence, AnyOutbox, AnyProtocol, AnyScenario, AnyWorld,
+    Value, untyped_nodes, untyped_predicate,
 };
 use crate::util::random::{Purpose, between, stream};
 
-/// The latency of a message in a continuation.
+/// The longest latency of a message in a continuation.
 const LATENCY: Span = Span::millis(10);
-/// The delay of a perfect failure detector.
-const DETECTION_DELAY: Span = Span::millis(100);
-/// The step limit of a continuation. A protocol that sends messages forever does not converge.
-const MAX_STEPS: usize = 20_000;
-/// The seed of all continuations, fixed so that verdicts are reproducible.
-const SEED: u64 = 0x5e77;
+/// At least this many messages fit in the shortest timeout, one after another, and in the deadline.
+const TRIPS_PER_TIMEOUT: u64 = 8;
+const TRIPS_PER_DEADLINE: u64 = 100;
+/// The delay of a restart and of a perfect failure detector, as a multiple of the latency.
+const TRIPS_PER_DETECTION: u64 = 10;
+/// The step limit of a continuation, and that of format 1.
+const MAX_STEPS: usize = 200_000;
+const FORMER_MAX_STEPS: usize = 20_000;
 
-/// Checks that the continuation from `nodes` satisfies `predicate` within the given time. The error
-/// describes the last state.
+type Predicate = NodesFn<AnyProtocol, InvariantResult>;
+
+/// Checks that the continuations from `world` satisfy a `converges` invariant in time, if any can start
+/// there. The error describes the last state.
 pub(crate) fn check_converges<P: Protocol>(
     scenario: &Scenario<P>,
-    nodes: &Nodes<P>,
-    within: Span,
-    predicate: &Arc<NodesFn<P, InvariantResult>>,
+    world: &World<P>,
+    invariant: &Invariant<P>,
 ) -> CheckResult {
-    let Err(error) = predicate(&scenario.protocol, nodes) else { return Ok(()) };
-    let nodes = untyped_nodes(nodes);
-    Continuation::new(&scenario.erased(), &nodes).check_converges(
-        within,
-        error,
-        &*untyped_predicate(predicate),
-    )
+    let Scope::Converges(rules, predicate) = &invariant.scope else { return Ok(()) };
+    let waiting = receivers(world);
+    if waiting.up && !rules.loses_all(scenario)
+        || invariant.keeps_order() && scenario.has_drifted(&world.nodes)
+        || predicate(&scenario.protocol, &world.nodes).is_ok()
+    {
+        return Ok(());
+    }
+    let (nodes, predicate) = (untyped_nodes(&world.nodes), untyped_predicate(predicate));
+    let is_former = invariant.has_former_rules;
+    let check = ConvergenceCheck { rules: *rules, is_former, predicate: &*predicate };
+    check.failure(&scenario.erased(), &nodes, waiting).map_or(Ok(()), |it| Err(it.reason))
 }
 
-/// Returns whether a continuation that delivers the messages in flight satisfies `predicate` in time.
-pub(crate) fn converges_with_messages(
-    scenario: &AnyScenario,
-    world: &AnyWorld,
-    within: Span,
-    predicate: &NodesFn<AnyProtocol, InvariantResult>,
-) -> bool {
-    let mut run = Continuation::new(scenario, &world.nodes);
-    for (to, mailbox) in scenario.node_ids().zip(&world.mail) {
-        for Envelope { from, message } in mailbox.envelopes().iter().cloned() {
-            run.schedule(LATENCY, to, ScheduledEvent::Arrive { from, message });
+/// Returns who has messages waiting.
+pub(crate) fn receivers<P: Protocol>(world: &World<P>) -> Receivers {
+    let mut waiting = Receivers::default();
+    for (node, _) in world.nodes.iter().zip(&world.mail).filter(|(_, mail)| !mail.is_empty()) {
+        *(if node.up { &mut waiting.up } else { &mut waiting.down }) = true;
+    }
+    waiting
+}
+
+fn down_count(nodes: &AnyNodes) -> usize {
+    nodes.iter().filter(|node| !node.up).count()
+}
+
+/// A `converges` invariant.
+#[derive(Clone, Copy)]
+pub(crate) struct ConvergenceCheck<'a> {
+    pub(crate) rules: ConvergenceRules,
+    /// Whether it replays a file of format 1, where the latency was fixed and the step limit a violation.
+    is_former: bool,
+    predicate: &'a Predicate,
+}
+
+/// A continuation that has not converged.
+pub(crate) struct Unconverged<'a> {
+    pub(crate) reason: Reason,
+    /// Its case of restarts.
+    pub(crate) case: Cow<'a, AnyScenario>,
+    latency: Span,
+}
+
+impl<'c> ConvergenceCheck<'c> {
+    /// Returns the check of an invariant, if `converges` has created it.
+    pub(crate) fn of(invariant: &'c AnyInvariant) -> Option<Self> {
+        let Scope::Converges(rules, predicate) = &invariant.scope else { return None };
+        Some(ConvergenceCheck { rules: *rules, is_former: invariant.has_former_rules, predicate: &**predicate })
+    }
+
+    /// Returns whether a continuation can start in a state in which `down` nodes are down.
+    pub(crate) fn can_start(self, scenario: &AnyScenario, down: usize, waiting: Receivers) -> bool {
+        scenario.restart_cases_for(down).any(|case| self.rules.can_start(&case, waiting))
+    }
+
+    /// Returns the first continuation from `nodes` that does not converge.
+    pub(crate) fn failure<'a>(
+        self,
+        scenario: &'a AnyScenario,
+        nodes: &AnyNodes,
+        waiting: Receivers,
+    ) -> Option<Unconverged<'a>> {
+        let cases = scenario.restart_cases_for(down_count(nodes));
+        cases.filter(|case| self.rules.can_start(case, waiting)).find_map(|case| {
+            let (reason, latency) = self.decide(&case, nodes, &[])?;
+            Some(Unconverged { reason, case, latency })
+        })
+    }
+
+    /// Returns whether the continuations that deliver the messages in flight converge.
+    pub(crate) fn converges_with_messages(self, scenario: &AnyScenario, world: &AnyWorld) -> bool {
+        let mut cases = scenario.restart_cases_for(down_count(&world.nodes));
+        cases.all(|case| self.decide(&case, &world.nodes, &world.mail).is_none())
+    }
+
+    /// Returns why a continuation does not converge, and its latency.
+    fn decide(
+        self,
+        case: &AnyScenario,
+        nodes: &AnyNodes,
+        mail: &[Arc<Mailbox<Value>>],
+    ) -> Option<(Reason, Span)> {
+        let mut latency = LATENCY;
+        loop {
+            let mut run = Continuation::new(case, nodes, self.rules, latency);
+            for (to, mailbox) in case.node_ids().zip(mail) {
+                for Envelope { from, message } in mailbox.envelopes().iter().cloned() {
+                    run.schedule(latency, to, ScheduledEvent::Arrive { from, message });
+                }
+            }
+            let reason = run.check(self).err()?;
+
+            // Only a run shows which timeouts the protocol has.
+            let fitting = run.fitting_latency.max(Span::micros(1));
+            if fitting >= latency || reason.is_before_deadline() || self.is_former {
+                return Some((reason, latency));
+            }
+            latency = fitting;
         }
     }
-    let check = || {
-        predicate(&scenario.protocol, &world.nodes)
-            .or_else(|error| run.check_converges(within, error, predicate))
-    };
-    matches!(try_user_code(check), Ok(Ok(())))
-}
 
-/// Returns the marks that the continuation from `nodes` hits, in order.
-pub(crate) fn convergence_marks(
-    scenario: &AnyScenario,
-    nodes: &AnyNodes,
-    within: Span,
-    predicate: &NodesFn<AnyProtocol, InvariantResult>,
-) -> Vec<&'static str> {
-    let mut run = Continuation::new(scenario, nodes);
-    // The result is already known, even if it is a panic.
-    let _ = try_user_code(|| match predicate(&scenario.protocol, nodes) {
-        Err(error) => run.check_converges(within, error, predicate),
-        Ok(()) => Ok(()),
-    });
-    run.marks
+    /// Returns the result of a continuation at its limit on steps.
+    fn cut_off(self, steps: usize) -> Reason {
+        let taken = format!("after {steps} steps, which take less than {}", self.rules.within);
+        match self.is_former {
+            true => Reason::stated(format!("without further faults, not {taken}")),
+            false => Reason::new(Cause::Undecided, format!("its schedule has not converged {taken}")),
+        }
+    }
+
+    /// Repeats a continuation that does not converge in the scenario `case`, and records up to
+    /// `limit` of its steps.
+    #[inline]
+    pub(crate) fn record(
+        self,
+        (case, failure): (&AnyScenario, &Unconverged<'_>),
+        nodes: &AnyNodes,
+        limit: usize,
+    ) -> Recording {
+        let mut run = Continuation::new(case, nodes, self.rules, failure.latency);
+        run.recording.limit = limit;
+        // The result is already known.
+        let _ = run.check(self);
+        Recording { nodes: run.nodes, ..run.recording }
+    }
 }
 
 /// What happened in a continuation.
@@ -108,6 +195,8 @@ pub(crate) struct Recording {
     pub(crate) steps: usize,
     /// Whether the last of them has panicked.
     pub(crate) has_panicked: bool,
+    /// The marks that were hit, in order.
+    pub(crate) marks: Vec<&'static str>,
     /// The nodes at the end.
     pub(crate) nodes: Vec<Shared<AnyNode>>,
 }
@@ -120,25 +209,6 @@ pub(crate) struct HandledStep {
     pub(crate) after: Shared<AnyNode>,
     pub(crate) sends: Vec<(NodeId, Value)>,
     pub(crate) events: Vec<Value>,
-}
-
-/// Repeats a continuation that does not converge, and records up to `limit` of its steps.
-#[inline]
-pub(crate) fn record_continuation(
-    scenario: &AnyScenario,
-    nodes: &AnyNodes,
-    within: Span,
-    predicate: &NodesFn<AnyProtocol, InvariantResult>,
-    limit: usize,
-) -> Recording {
-    let mut run = Continuation::new(scenario, nodes);
-    run.recording.limit = limit;
-    // The result is already known, even if it is a panic.
-    let _ = try_user_code(|| {
-        predicate(&scenario.protocol, nodes)
-            .or_else(|error| run.check_converges(within, error, predicate))
-    });
-    Recording { nodes: run.nodes, ..run.recording }
 }
 
 /// A scheduled event.
@@ -155,6 +225,10 @@ type QueueEntry = Reverse<(u64, u64, NodeId, ScheduledEvent)>;
 
 struct Continuation<'a> {
     scenario: &'a AnyScenario,
+    rules: ConvergenceRules,
+    latency: Span,
+    /// The longest latency that suits the deadline and the timers so far.
+    fitting_latency: Span,
     nodes: Vec<Shared<AnyNode>>,
     /// The clocks at the start of the continuation.
     clocks: Vec<Option<u64>>,
@@ -167,16 +241,22 @@ struct Continuation<'a> {
     sequence: u64,
     now: u64,
     out: AnyOutbox,
-    /// The marks that were hit.
-    marks: Vec<&'static str>,
     recording: Recording,
 }
 
 impl<'a> Continuation<'a> {
-    fn new(scenario: &'a AnyScenario, nodes: &AnyNodes) -> Self {
+    fn new(
+        scenario: &'a AnyScenario,
+        nodes: &AnyNodes,
+        rules: ConvergenceRules,
+        latency: Span,
+    ) -> Self {
         let ids = || (0..nodes.len()).map(NodeId::at);
         let mut run = Continuation {
             scenario,
+            rules,
+            latency,
+            fitting_latency: rules.within / TRIPS_PER_DEADLINE,
             nodes: nodes.to_vec(),
             clocks: nodes.iter().map(|node| node.clock).collect(),
             timers: vec![Vec::new(); nodes.len()],
@@ -186,7 +266,6 @@ impl<'a> Continuation<'a> {
             sequence: 0,
             now: 0,
             out: Outbox::new(nodes.len()),
-            marks: Vec::new(),
             recording: Recording::default(),
         };
         for me in ids() {
@@ -197,7 +276,7 @@ impl<'a> Continuation<'a> {
                     .iter()
                     .for_each(|(timer, delay)| run.set_timer(me, timer, Some(*delay)));
             } else if scenario.faults.restarts > 0 {
-                run.schedule(DETECTION_DELAY, me, ScheduledEvent::Restart);
+                run.schedule(run.detection_delay(), me, ScheduledEvent::Restart);
             }
         }
         run.schedule_reports();
@@ -219,29 +298,40 @@ impl<'a> Continuation<'a> {
         }
     }
 
-    /// Runs until `predicate` holds or a limit is reached.
-    fn check_converges(
-        &mut self,
-        within: Span,
-        mut error: InvariantError,
-        predicate: &NodesFn<AnyProtocol, InvariantResult>,
-    ) -> CheckResult {
-        let mut steps = 0;
-        while steps < MAX_STEPS {
-            match self.next(within.as_micros()) {
-                Some(Ok(false)) => continue,
-                Some(Ok(true)) => steps += 1,
-                Some(Err(panic)) => return Err(panic),
-                None => return Err(Reason::of_convergence(within, error)),
+    /// Runs until the predicate holds or a limit is reached.
+    fn check(&mut self, check: ConvergenceCheck<'_>) -> CheckResult {
+        try_user_code(|| self.run(check)).unwrap_or_else(|it| Err(Reason::of_check_panic(it)))
+    }
+
+    fn run(&mut self, check: ConvergenceCheck<'_>) -> CheckResult {
+        let within = self.rules.within;
+        let max_steps = if check.is_former { FORMER_MAX_STEPS } else { MAX_STEPS };
+        while let Err(error) = (check.predicate)(&self.scenario.protocol, &self.nodes) {
+            if self.recording.steps == max_steps {
+                return Err(check.cut_off(max_steps));
             }
-            match predicate(&self.scenario.protocol, &self.nodes) {
-                Ok(()) => return Ok(()),
-                Err(latest) => error = latest,
+            loop {
+                match self.next(within.as_micros()) {
+                    Some(Ok(false)) => {}
+                    Some(Ok(true)) => break,
+                    Some(Err(panic)) => return Err(panic),
+                    None => return Err(Reason::of_convergence(within, error)),
+                }
             }
         }
-        Err(Reason::stated(format!(
-            "without further faults, not after {MAX_STEPS} steps, which take less than {within}"
-        )))
+        Ok(())
+    }
+
+    fn detection_delay(&self) -> Span {
+        self.latency * TRIPS_PER_DETECTION
+    }
+
+    /// Records the delay of a timer. One that fires at once, or that stands for work, is no timeout.
+    fn fit_latency(&mut self, timer: &Value, Delay { least, most }: Delay) {
+        let timeout = if least > Span::ZERO { least } else { most };
+        if timeout > Span::ZERO && !self.scenario.protocol.is_work(timer) {
+            self.fitting_latency = self.fitting_latency.min(timeout / TRIPS_PER_TIMEOUT);
+        }
     }
 
     /// Schedules the reports of a perfect failure detector about the nodes that are down.
@@ -255,7 +345,7 @@ impl<'a> Continuation<'a> {
             };
             for me in (0..self.nodes.len()).map(NodeId::at).filter(|me| to.admits(*me)) {
                 let report = ScheduledEvent::Report { input: input.clone(), subject };
-                self.schedule(DETECTION_DELAY, me, report);
+                self.schedule(self.detection_delay(), me, report);
             }
         }
     }
@@ -292,16 +382,19 @@ impl<'a> Continuation<'a> {
 
     /// Takes a node's random stream. The caller must put it back.
     fn take_stream(&mut self, me: NodeId) -> Box<ChaCha8Rng> {
-        let create = || Box::new(stream(SEED, u64::from(me.0), Purpose::Run));
+        let seed = self.rules.seed;
+        let create = || Box::new(stream(seed, u64::from(me.0), Purpose::Run));
         self.streams[me.index()].take().unwrap_or_else(create)
     }
 
     fn set_timer(&mut self, me: NodeId, timer: &Value, delay: Option<Delay>) {
         self.timers[me.index()].retain(|(name, _)| name != timer);
         let delay = if self.scenario.is_certain_failure(&self.nodes[me].state, timer) {
-            delay.map(|_| DETECTION_DELAY.into())
+            delay.map(|_| self.detection_delay().into())
+        } else if self.scenario.is_fault_timer(timer) {
+            None
         } else {
-            delay.filter(|_| !self.scenario.is_fault_timer(timer))
+            delay.inspect(|delay| self.fit_latency(timer, *delay))
         };
         if let Some(delay) = delay {
             let mut stream = self.take_stream(me);
@@ -348,7 +441,7 @@ impl<'a> Continuation<'a> {
         let occurrence = match event {
             ScheduledEvent::Restart => Occurrence::Restart,
             ScheduledEvent::Arrive { .. }
-                if !node.up && !self.scenario.delivers_after_restart() =>
+                if !node.up && !self.rules.delivers_after_restart(self.scenario) =>
             {
                 return Some(Ok(false));
             }
@@ -420,12 +513,12 @@ impl<'a> Continuation<'a> {
         }
         result.map_err(|panic| Reason::of_step_panic(me, panic))?;
 
-        self.marks.extend_from_slice(&self.out.marks);
+        self.recording.marks.extend_from_slice(&self.out.marks);
         for (timer, delay) in std::mem::take(&mut self.out.timers) {
             self.set_timer(me, &timer, delay);
         }
         for (to, message) in std::mem::take(&mut self.out.sends) {
-            self.schedule(LATENCY, to, ScheduledEvent::Arrive { from: me, message });
+            self.schedule(self.latency, to, ScheduledEvent::Arrive { from: me, message });
         }
         Ok(true)
     }

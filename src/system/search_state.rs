@@ -8,6 +8,7 @@ use crate::protocol::{
     Act, Chooser, ClientId, Envelope, Links, Node, NodeId, Outbox, Panic, Panicked, Protocol, Step,
     World,
 };
+use crate::scenario::failure::needs::Needs;
 use crate::scenario::invariant::{Goal, GoalCondition};
 use crate::scenario::{
     Bound, BudgetUsage, Invariant, MonitorState, NO_PANIC, Reason, RefinementKind, Scenario, Scope,
@@ -276,6 +277,14 @@ impl<P: Protocol> SearchState<P> {
 
     /// Like [`violations`](Self::violations), with the line of a panic in the last step.
     pub(crate) fn failures(&self, scenario: &Scenario<P>, last: LastStep<'_>) -> Vec<Violation> {
+        let mut found = self.findings(scenario, last);
+        found.retain(|failure| !failure.is_undecided());
+        found
+    }
+
+    /// Like [`failures`](Self::failures), but also with the [undecided](Violation::is_undecided)
+    /// invariants, which a search must report.
+    pub(crate) fn findings(&self, scenario: &Scenario<P>, last: LastStep<'_>) -> Vec<Violation> {
         if let Some((node, panic)) = self.panic() {
             let panic = last.panic.cloned().unwrap_or(panic);
             let mut found = violated_before_panic(scenario, &self.world);
@@ -286,13 +295,13 @@ impl<P: Protocol> SearchState<P> {
         let changed = last.node;
         let waits = |invariant: &Invariant<P>| matches!(invariant.scope, Scope::Quiescent(_));
         let quiescent = scenario.invariants.iter().any(waits) && self.world.is_idle(scenario);
-        let must_converge = if scenario.delivers_after_restart() {
-            self.world.mail.iter().all(|mailbox| mailbox.is_empty())
-        } else {
-            scenario.allows_implicit_loss() || self.world.is_quiescent()
+        let scope = CheckScope {
+            quiescent,
+            must_converge: true,
+            changed,
+            unchanged: false,
+            observed: true,
         };
-        let scope =
-            CheckScope { quiescent, must_converge, changed, unchanged: false, observed: true };
         violations_of(scenario, &self.world, &self.watches, scope)
     }
 
@@ -388,7 +397,7 @@ pub(crate) fn other_acts<P: Protocol>(
 pub(crate) struct CheckScope {
     /// Whether no message can be delivered.
     pub(crate) quiescent: bool,
-    /// Whether the protocol must converge from this state.
+    /// Whether to check `converges`. A simulated run does so itself.
     pub(crate) must_converge: bool,
     /// The node that changed last, or `None` for all nodes.
     pub(crate) changed: Option<NodeId>,
@@ -418,7 +427,9 @@ pub(crate) fn violations_of<P: Protocol>(
             _ => check_invariant(invariant, scenario, world, scope.changed),
         };
         if let Err(reason) = result {
-            found.push(Violation::because(invariant.name, reason));
+            let seed = invariant.convergence_rules().and_then(|rules| rules.other_seed());
+            let needs = Needs { seed, ..Needs::default() };
+            found.push(Violation::because(invariant.name, reason).needing(needs));
         }
     }
     found

@@ -184,7 +184,7 @@ impl<P: Protocol> Start<P> {
         let twins = self.twins.iter().map(|(steps, panic)| (steps, Some(panic)));
         let mut found = Vec::new();
         for (steps, panic) in [own].into_iter().chain(twins) {
-            let failures = self.state.failures(scenario, LastStep { node: None, panic });
+            let failures = self.state.findings(scenario, LastStep { node: None, panic });
             found.extend(failures.into_iter().map(|failure| (failure, &steps[..])));
         }
         found

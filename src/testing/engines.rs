@@ -8,7 +8,7 @@ use crate::explore::{Exploration, ExploreOptions};
 use crate::protocol::{Protocol, Saved};
 use crate::report::early_timeout::early_timeout_note;
 use crate::report::limitations::{
-    blocked_timers, drift_note, explored_facts, guard_note, pause_note, simulated_facts, stall_note,
+    drift_note, explored_facts, guard_note, pause_note, simulated_facts,
 };
 use crate::report::{explored_verdict, simulated_verdict};
 use crate::scenario::Scenario;
@@ -159,7 +159,6 @@ pub(super) fn from_exploration(
     let counterexample = finished.map(|finished| (finished.scenario, finished.file));
 
     let mut caveats = safety_only(scenario, CheckedBy::Exploration);
-    caveats.extend(blocked_timers(scenario));
     caveats.extend(key_caveats(scenario).iter().map(|note| note.to_string()));
     if explored.cuts_behaviours() {
         let bounded = |name| format!("`{name}` holds only for the behaviours within the bounds");
@@ -243,8 +242,7 @@ pub(super) fn from_simulation(
     let mut facts = simulated_facts(scenario, campaign, simulated);
     if let Some((shrunk, file)) = &counterexample {
         // What the runs did not exercise is irrelevant next to a counterexample.
-        facts.notes = Vec::from_iter(stall_note(scenario, simulated).map(Note::Other));
-        facts.notes.extend(pause_note(scenario, campaign, simulated).map(Note::Other));
+        facts.notes = Vec::from_iter(pause_note(scenario, campaign, simulated).map(Note::Other));
         facts.notes.extend(guard_note(scenario, &verdict).map(Note::Other));
         facts.notes.extend(simulated.fitted.changing_stall().filter(|_| file.run.is_some()));
         let shrunk = &file.failure(shrunk).with_cuts(shrunk);

@@ -35,9 +35,11 @@ fn other_effect(
 ) -> Option<&'static str> {
     let (given, _) = model.erased(request)?;
     let (other, _) = model.erased(&with_parameter(request, name, u64::from(value == 0)))?;
-    let stay_down = |faults: Faults| if faults.restarts == 0 { faults.crashes } else { 0 };
+    let stay_down = |faults: Faults| faults.crashes.saturating_sub(faults.restarts);
     if stay_down(given.faults) != stay_down(other.faults) {
         Some("decides whether nodes may stay down after faults stop")
+    } else if given.faults.wipes != other.faults.wipes {
+        Some("limits the disks that a run loses")
     } else if given.faults != other.faults && IgnoredBound::between(&given, &other).is_none() {
         Some("enables a fault")
     } else {

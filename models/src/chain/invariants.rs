@@ -176,6 +176,7 @@ pub(super) fn recovers() -> Invariant<Chain> {
         10.s(),
         |_, nodes| check_recovered(nodes),
     )
+    .despite_loss()
 }
 
 /// The chain recovers on every schedule, without a time limit.

@@ -37,6 +37,7 @@ pub(super) fn eventually_served() -> Invariant<Lock> {
             }
         },
     )
+    .despite_loss()
 }
 
 /// Grants and renewals take effect at both ends.

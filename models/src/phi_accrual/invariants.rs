@@ -134,6 +134,7 @@ pub(super) fn view_converges() -> Invariant<Detection> {
         30.s(),
         |_, nodes| check_view(nodes),
     )
+    .despite_loss()
 }
 
 fn check_view(nodes: &Nodes<Detection>) -> InvariantResult {

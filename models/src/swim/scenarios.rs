@@ -190,12 +190,11 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Swim>, String> {
     }
     let convergence = if is_simulation(request) || nodes > 3 {
         invariants::views_converge(recovery_time(request))
-    } else if assumes_timing {
-        // Timers wait for the messages in flight, so only drops can lose one.
-        invariants::views_converge_always()
     } else {
-        invariants::views_converge_always().despite_loss()
+        invariants::views_converge_always()
     };
+    // If timers wait for the messages in flight, only drops can lose one.
+    let convergence = if assumes_timing { convergence } else { convergence.despite_loss() };
     let is_lossy =
         request.get("drops") > 0 || is_simulation(request) && Setup::new(request).faults.loss;
     let relays_suffice =

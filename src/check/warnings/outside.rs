@@ -6,7 +6,7 @@ use crate::check::warnings::warning::name_nodes;
 use crate::check::warnings::{Warning, WarningKind};
 use crate::counterexample::finish::{Finished, Given};
 use crate::protocol::{Act, ClientId, NodeId};
-use crate::scenario::failure::needs::{LaterFaults, SimulationSetting};
+use crate::scenario::failure::needs::SimulationSetting;
 use crate::system::replay::without_monitors;
 use crate::system::untyped::{AnyScenario, AnyStep};
 
@@ -165,7 +165,7 @@ fn excluded_crash(found: Finished, crashing: &AnyScenario) -> Warning {
     }
     let is_restart = |step: &AnyStep| step.act == Act::Restart && nodes.contains(&step.node);
     let restarts =
-        found.file.steps.iter().any(is_restart) || found.file.needs().later != LaterFaults::None;
+        found.file.steps.iter().any(is_restart) || found.file.needs().later.has_restart();
     let keeps_state = || Survey::of(crashing).keeping_state.iter().any(|id| nodes.contains(id));
 
     let (them, crash, restart) = match nodes.len() {
@@ -190,7 +190,7 @@ fn excluded_crash(found: Finished, crashing: &AnyScenario) -> Warning {
 
 fn look_for_stuck_inputs(runner: &mut Runner<'_>) {
     let scenario = &runner.pass.scenario;
-    let stays_down = scenario.faults.crashes > 0 && scenario.faults.restarts == 0;
+    let stays_down = scenario.max_staying_down() > 0;
     // `recovers` does not support clocks, and would go on past a known violation.
     let is_supported = scenario.clocks.of.is_empty() && scenario.protocol.set_aside().is_empty();
     // A strategy may give inputs that are rarely valid.

@@ -6,8 +6,7 @@ use crate::explain::described::{StepValues, Wording};
 use crate::explain::label::{StepLabel, subject};
 use crate::explain::rendered::{Ending, RenderedStep, RenderedTrace, Sent};
 use crate::protocol::{ClientId, Occurrence};
-use crate::scenario::Scope;
-use crate::system::convergence::record_continuation;
+use crate::system::convergence::{ConvergenceCheck, receivers};
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep, AnyWorld};
 use crate::util::shape::simplified_debug;
 use crate::util::words::pluralize;
@@ -25,9 +24,11 @@ pub(super) fn append_continuation(
     wording: Wording<'_>,
 ) {
     let Ending::Breaks { invariant, .. } = &trace.ending else { return };
-    let scope = scenario.find_invariant(invariant).map(|invariant| &invariant.scope);
-    let Some(Scope::Converges(within, predicate)) = scope else { return };
-    let record = |limit| record_continuation(scenario, &world.nodes, *within, &**predicate, limit);
+    let Some(check) = scenario.find_invariant(invariant).and_then(ConvergenceCheck::of) else {
+        return;
+    };
+    let Some(failure) = check.failure(scenario, &world.nodes, receivers(world)) else { return };
+    let record = |limit| check.record((&failure.case, &failure), &world.nodes, limit);
     let mut run = record(SHOWN_STEPS);
     if run.has_panicked && run.steps > SHOWN_STEPS {
         run = record(run.steps);
@@ -36,9 +37,15 @@ pub(super) fn append_continuation(
     let start = trace.steps.len();
     let mut sends =
         trace.steps.iter().flat_map(|step| &step.sends).chain(trace.greetings.iter().flatten());
-    let is_lossy = scenario.allows_implicit_loss() && sends.any(|sent| sent.ends.is_empty());
+    let is_lossy = check.rules.loses_all(scenario) && sends.any(|sent| sent.ends.is_empty());
     let loss = if is_lossy { "the messages in flight are lost, and " } else { "" };
-    trace.remarks.push((start, format!("{loss}faults stop here")));
+    let mut remark = format!("{loss}faults stop here");
+    if failure.case.is_case_of_staying_down() {
+        for node in scenario.node_ids().filter(|node| !world.nodes[*node].up) {
+            remark += &format!("; {} stays down", scenario.node_name(node));
+        }
+    }
+    trace.remarks.push((start, remark));
     for handled in &run.first {
         let (act, from, fired) = match &handled.occurrence {
             Occurrence::Message { from, message } => (
@@ -107,7 +114,7 @@ pub(super) fn append_continuation(
         return;
     }
     let end = match run.steps - run.first.len() {
-        0 => format!("no further step completes within {within}"),
+        0 => format!("no further step completes within {}", check.rules.within),
         more => {
             format!("the run continues for {} without converging", pluralize(more, "more step"))
         }

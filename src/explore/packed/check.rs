@@ -28,7 +28,7 @@ pub(super) struct CheckedParts {
     tuples: Tuples,
     /// Tuples that were seen outside the state constraint, where goals are not evaluated.
     outside_constraint: Tuples,
-    /// Tuples of quiescent states, each followed by whether any node deferred a message.
+    /// Tuples of quiescent states, each followed by which kind of node has messages waiting.
     quiescent: Tuples,
     /// Whether a step ever made the system quiescent. Tracked only if an invariant needs quiescent
     /// states.
@@ -78,12 +78,14 @@ impl<W: Word> CheckedState<'_, W> {
         (0..tables.nodes.len()).map(|node| self.local(tables, self.key, node))
     }
 
-    /// Returns the local states of all nodes, followed by whether any node defers a message.
+    /// Returns the local states of all nodes, followed by 2 if a node that is up defers a message, or
+    /// else by 1 if one waits for a restart.
     fn quiescent_tuple(&self, tables: &Tables) -> impl Iterator<Item = u32> + Clone {
-        let defers = tables.nodes.iter().enumerate().any(|(node, table)| {
-            table.heads[self.key.field(self.layout.field(node)) as usize].defers
+        let waiting = tables.nodes.iter().enumerate().map(|(node, table)| {
+            let head = &table.heads[self.key.field(self.layout.field(node)) as usize];
+            u32::from(head.defers) << u32::from(head.up)
         });
-        self.locals(tables).chain([u32::from(defers)])
+        self.locals(tables).chain([waiting.max().unwrap_or(0)])
     }
 }
 
@@ -98,7 +100,6 @@ pub(super) fn is_quiescent<W: Word>(tables: &Tables, layout: &Layout, key: W) ->
 
 impl CheckedParts {
     pub(super) fn new(scenario: &AnyScenario) -> CheckedParts {
-        let converges = scenario.has_invariant(InvariantKind::Converges);
         CheckedParts {
             locals: vec![Vec::new(); scenario.nodes],
             monitors: Vec::new(),
@@ -109,9 +110,8 @@ impl CheckedParts {
             became_quiescent: false,
             checks_node: scenario.has_invariant(InvariantKind::Node),
             checks_nodes: scenario.has_invariant(InvariantKind::Nodes)
-                || converges && scenario.allows_implicit_loss(),
-            checks_quiescent: scenario.has_invariant(InvariantKind::Quiescent)
-                || converges && !scenario.allows_implicit_loss(),
+                || scenario.any_convergence(|rules| rules.loses_all(scenario)),
+            checks_quiescent: scenario.quiescent_invariant().is_some(),
             checks_world: scenario.has_invariant(InvariantKind::World),
             checks_panicked: scenario.protocol.as_transitions().is_some(),
         }

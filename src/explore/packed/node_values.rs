@@ -202,7 +202,8 @@ impl NodeValues {
         let node = self.local(local);
         let takes = |envelope: &Envelope<u32>| self.takes(scenario, node, envelope.message);
         let has_work = self.mailbox(mailbox).deliverable(scenario.links).any(takes);
-        let will_receive = node.up || scenario.delivers_after_restart();
+        let will_receive =
+            node.up || scenario.any_convergence(|it| it.delivers_after_restart(scenario));
         let defers = will_receive && !has_work && !self.mailbox(mailbox).is_empty();
         let envelopes =
             self.mailbox(mailbox).envelopes().iter().map(|it| self.envelope(it.message));
@@ -216,11 +217,11 @@ impl NodeValues {
             table.clocks.push(node.clock.unwrap_or(u64::MAX));
         }
         table.blocked_timers.extend_from_slice(&self.mailbox_info[mailbox as usize].blocked_timers);
+        let first = table.blocked_timers.len() - timer_words(scenario);
+        if !node.up {
+            table.blocked_timers[first..].fill(0);
+        }
         if scenario.has_tcp() {
-            let first = table.blocked_timers.len() - timer_words(scenario);
-            if !node.up && scenario.ignores_dead_receivers() {
-                table.blocked_timers[first..].fill(0);
-            }
             block_by_node(scenario, (self.me, node), &mut table.blocked_timers[first..]);
         }
         self.slots.push((local, mailbox));

@@ -77,7 +77,7 @@ impl<'a> Packed<'a> {
             let start_step = [PackedStep::start(starts.len())];
             starts.push(steps);
             findings.record(0, &shown);
-            findings.record_initial(state.failures(scenario, LastStep::start(&shown)), &start_step);
+            findings.record_initial(state.findings(scenario, LastStep::start(&shown)), &start_step);
             if !within {
                 findings.cut.insert(Bound::Constraint);
                 continue;
@@ -357,7 +357,7 @@ impl Values<'_> {
         goals: &[usize],
     ) -> (Vec<Violation>, Vec<usize>) {
         let (reached, panics) = reached(self.scenario, state, goals);
-        let mut violations = state.failures(self.scenario, last);
+        let mut violations = state.findings(self.scenario, last);
         violations.extend(panics);
         (violations, reached)
     }

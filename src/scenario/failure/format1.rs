@@ -151,9 +151,14 @@ fn with_kind(mut details: Details, reason: &str, kind: ViolationKind) -> Details
     let loss = if is_lossy { Loss::Uncounted } else { Loss::None };
     let run = match details.context {
         Context::Recovery(run) => Unrecovering { cuts, loss, ..*run },
-        Context::Steps | Context::Repetition(_) => {
-            Unrecovering { cuts, loss, ending: None, could_recover: false, replaces: None }
-        }
+        Context::Steps | Context::Repetition(_) => Unrecovering {
+            cuts,
+            loss,
+            ending: None,
+            could_recover: false,
+            replaces: None,
+            had_drops: false,
+        },
     };
     details.context = Context::Recovery(Box::new(run));
     details
@@ -214,7 +219,14 @@ fn take_recovery(rest: &mut &str) -> Option<Unrecovering> {
     }
     let before = rest.strip_suffix(COULD_RECOVER);
     *rest = before.unwrap_or(rest);
-    Some(Unrecovering { cuts, loss, ending, could_recover: before.is_some(), replaces: None })
+    Some(Unrecovering {
+        cuts,
+        loss,
+        ending,
+        could_recover: before.is_some(),
+        replaces: None,
+        had_drops: false,
+    })
 }
 
 /// Removes the cuts and the losses from the start of `rest`.
@@ -320,6 +332,15 @@ fn has_other_facts(recorded: &Violation, found: &Violation) -> bool {
     if let Cause::Panic { source: PanicSource::TransitionSystem, .. } = found.details().cause {
         // They also named its only node.
         return recorded.is_handler_panic() && has_same_text;
+    }
+
+    if let (Some(then), Some(now)) = (recorded.unrecovering(), found.unrecovering())
+        && now.had_drops
+        && then.ending.as_ref().is_some_and(|ending| ending.contains(" forever "))
+        && (then.cuts, then.loss, then.could_recover) == (now.cuts, now.loss, now.could_recover)
+        && has_same_text
+    {
+        return true;
     }
 
     // They chose another run after the same steps. Before that, the model may have used

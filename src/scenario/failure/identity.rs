@@ -166,6 +166,7 @@ mod tests {
             ending: Some(ending.to_string()),
             could_recover: false,
             replaces: None,
+            had_drops: false,
         })
     }
 

@@ -74,6 +74,9 @@ pub(crate) enum Cause {
     Panic { source: PanicSource, site: Option<Site> },
     /// The predicate of `converges` still returns an error after this time, given in words.
     Unconverged(String),
+    /// The run of `converges` has reached its limit on steps. This only ends a search, which then
+    /// reports an omission.
+    Undecided,
     /// A handler has given two results for the same arguments.
     Nondeterminism,
     /// Equal changes have given a document two views.
@@ -116,6 +119,9 @@ pub(crate) struct Unrecovering {
     pub(crate) could_recover: bool,
     /// The failure with drift that earlier releases reported in its place. No file records it.
     pub(crate) replaces: Option<Violation>,
+    /// Whether earlier releases may have counted more steps in its loop, which dropped the messages
+    /// to nodes that are down. No file records it.
+    pub(crate) had_drops: bool,
 }
 
 /// The messages in flight that a run loses when faults stop.
@@ -194,6 +200,11 @@ impl Reason {
             Ok(Err(error)) => Err(error.into()),
             Err(panic) => Err(Reason::of_check_panic(panic)),
         }
+    }
+
+    /// Returns whether a handler has panicked, or a run was cut off, before the deadline.
+    pub(crate) fn is_before_deadline(&self) -> bool {
+        !matches!(*self.cause, Cause::Unconverged(_))
     }
 
     /// Appends a remark of the engine.
@@ -358,6 +369,11 @@ impl Violation {
     /// Returns the links that stay cut after faults stop.
     pub(crate) fn cuts(&self) -> Cuts {
         self.unrecovering().map(|run| run.cuts).unwrap_or_default()
+    }
+
+    /// Returns whether this is no violation, but a run of `converges` that was cut off.
+    pub(crate) fn is_undecided(&self) -> bool {
+        self.details.cause == Cause::Undecided
     }
 
     /// Returns whether equal changes have given a document two views.

@@ -8,7 +8,7 @@ use crate::protocol::{NodeId, Protocol};
 use crate::scenario::cuts::CutRule;
 use crate::scenario::failure::{Loss, Violation};
 use crate::scenario::rebuilding::rebuilding;
-use crate::scenario::{Invariant, RecoveryRules, Scenario};
+use crate::scenario::{Invariant, RecoveryRules, Scenario, Scope, StayDown};
 use crate::util::is_default;
 
 /// The highest `RecoveryConfig::overtaken` with which drift was no violation in format 1.
@@ -23,6 +23,14 @@ pub(crate) enum LaterFaults {
     Restart,
     /// A message to the node is lost, and then the node restarts.
     LossAndRestart,
+    /// This many nodes stay down, although the scenario has restarts.
+    StayDown(u16),
+}
+
+impl LaterFaults {
+    pub(crate) fn has_restart(self) -> bool {
+        matches!(self, LaterFaults::Restart | LaterFaults::LossAndRestart)
+    }
 }
 
 /// A set of nodes that is `Copy`.
@@ -127,11 +135,13 @@ pub(crate) struct Needs {
     pub(crate) excluded_crashes: NodeBits,
     /// Whether timers must drift from their delays.
     pub(crate) has_drift: bool,
-    /// Whether it is a violation of liveness by the rules of format 1 for timers and samples.
+    /// Whether it is a violation of liveness by the rules of format 1 for timers, samples and faults.
     pub(crate) has_former_rules: bool,
     /// Whether a violation of `converges` needs the loss of the messages in flight.
     pub(crate) loses_in_flight: bool,
     pub(crate) later: LaterFaults,
+    /// For a violation of `converges`, the seed of its timed run, unless that is the usual one.
+    pub(crate) seed: Option<u64>,
 }
 
 /// The check that has found a violation: the field `check` of its file.
@@ -166,6 +176,22 @@ impl Violation {
         scenario
     }
 
+    /// Like [`with_cuts`](Self::with_cuts), and `converges` takes the failure's timed run.
+    pub(crate) fn with_own_case<'s, P: Protocol>(
+        &self,
+        scenario: &'s Scenario<P>,
+    ) -> Cow<'s, Scenario<P>> {
+        let mut scenario = self.with_cuts(scenario);
+        if let Some(seed) = self.details.needs.seed {
+            self.change_liveness(scenario.to_mut(), |invariant| {
+                if let Scope::Converges(rules, _) = &mut invariant.scope {
+                    rules.seed = seed;
+                }
+            });
+        }
+        scenario
+    }
+
     /// Returns the scenario in which views are rebuilt, if the failure needs that to repeat.
     pub(crate) fn with_rebuilds<'s, P: Protocol>(
         &self,
@@ -180,9 +206,16 @@ impl Violation {
         &self,
         scenario: &'s Scenario<P>,
     ) -> Cow<'s, Scenario<P>> {
-        let mut scenario = self.with_rebuilds(self.with_cuts(scenario));
+        let mut scenario = self.with_rebuilds(self.with_own_case(scenario));
         if self.lacks_later_faults(&scenario) {
             self.add_later_faults(scenario.to_mut());
+        }
+        match self.details.needs.later {
+            LaterFaults::None => {}
+            LaterFaults::StayDown(nodes) => scenario = Cow::Owned(scenario.staying_down(nodes)),
+            LaterFaults::Restart | LaterFaults::LossAndRestart => {
+                scenario.to_mut().stay_down = StayDown::AtMost(0);
+            }
         }
         if self.lacks_crashes(&scenario) {
             scenario.to_mut().crash_only(self.details.needs.excluded_crashes.iter());
@@ -191,7 +224,13 @@ impl Violation {
             self.change_liveness(scenario.to_mut(), |it| it.despite_drift = true);
         }
         if self.details.needs.has_former_rules {
+            // Those releases restarted all nodes or none, and `converges` lost whatever it could.
+            scenario.to_mut().stay_down = StayDown::AtMost(0);
+            let may_lose = scenario.allows_implicit_loss();
             self.change_liveness(scenario.to_mut(), |invariant| {
+                if let Scope::Converges(rules, _) = &mut invariant.scope {
+                    rules.despite_loss = may_lose;
+                }
                 // A higher count was how those releases asked for drift.
                 let is_high = |it: RecoveryRules| it.config.overtaken > FORMER_OVERTAKEN;
                 invariant.despite_drift |= invariant.recovery_rules().is_some_and(is_high);
@@ -199,8 +238,8 @@ impl Violation {
             });
         }
         let may_lose = self.unrecovering().is_none_or(|run| run.loss != Loss::None);
-        if self.recovery(&scenario).is_some() && may_lose {
-            self.change_rules(scenario.to_mut(), |rules| rules.despite_loss = true);
+        if self.recovery(&scenario).is_some() && may_lose || self.details.needs.loses_in_flight {
+            self.set_despite_loss(scenario.to_mut(), true);
         }
         scenario
     }
@@ -230,7 +269,7 @@ impl Violation {
             self.change_liveness(&mut wider, |it| it.despite_drift = true);
         }
         if lacks_loss {
-            self.change_rules(&mut wider, |rules| rules.despite_loss = true);
+            self.set_despite_loss(&mut wider, true);
             wider.lost_only_when_down = false;
             // On FIFO links, or under a timing assumption, only a step loses a message.
             wider.faults.drops = wider.faults.drops.max((!wider.allows_implicit_loss()).into());
@@ -241,9 +280,9 @@ impl Violation {
     /// Returns the scenario with the failure's cuts, in which a message to a node that is down waits
     /// for its restart, unless the failure loses all messages in flight.
     pub(crate) fn without_later_loss<P: Protocol>(&self, scenario: &Scenario<P>) -> Scenario<P> {
-        let mut scenario = self.with_cuts(scenario).into_owned();
+        let mut scenario = self.with_own_case(scenario).into_owned();
         scenario.faults.drops = 0;
-        self.change_rules(&mut scenario, |rules| rules.despite_loss = self.loses_in_flight());
+        self.set_despite_loss(&mut scenario, self.loses_in_flight());
         scenario
     }
 
@@ -254,22 +293,22 @@ impl Violation {
 
     /// Returns whether `scenario` may lose a message to a node that is down when faults stop.
     pub(crate) fn has_later_loss<P: Protocol>(&self, scenario: &Scenario<P>) -> bool {
-        let rules = self.recovery(scenario).and_then(Invariant::recovery_rules);
-        scenario.faults.drops > 0 || rules.is_some_and(|rules| rules.despite_loss)
+        let violated = scenario.find_invariant(&self.invariant);
+        scenario.faults.drops > 0 || violated.is_some_and(Invariant::is_despite_loss)
     }
 
     fn loses_in_flight(&self) -> bool {
-        self.unrecovering()
-            .is_some_and(|run| matches!(run.loss, Loss::Messages(_) | Loss::Uncounted))
+        let loss = self.unrecovering().map(|run| run.loss);
+        self.details.needs.loses_in_flight
+            || matches!(loss, Some(Loss::Messages(_) | Loss::Uncounted))
     }
 
     fn lacks_loss_in_flight<P: Protocol>(&self, scenario: &Scenario<P>) -> bool {
-        let is_missing = match self.recovery(scenario).and_then(Invariant::recovery_rules) {
-            Some(rules) => self.loses_in_flight() && !rules.may_lose_all(scenario),
-            None => self.details.needs.loses_in_flight && !scenario.allows_implicit_loss(),
-        };
+        let violated = scenario.find_invariant(&self.invariant);
+        let liveness = violated.filter(|it| it.is_liveness());
+        let is_missing = liveness.is_some_and(|it| !scenario.may_lose_all(it.is_despite_loss()));
         // Connections have their own rules for loss.
-        is_missing && !scenario.has_connections()
+        self.loses_in_flight() && is_missing && !scenario.has_connections()
     }
 
     fn lacks_crashes<P: Protocol>(&self, scenario: &Scenario<P>) -> bool {
@@ -284,14 +323,20 @@ impl Violation {
     }
 
     fn lacks_later_faults<P: Protocol>(&self, scenario: &Scenario<P>) -> bool {
-        self.details.needs.later != LaterFaults::None && scenario.faults.restarts == 0
-            || self.details.needs.later == LaterFaults::LossAndRestart
-                && !self.has_later_loss(scenario)
+        let has_restarts = scenario.faults.restarts > 0;
+        match self.details.needs.later {
+            LaterFaults::None => false,
+            LaterFaults::Restart => !has_restarts,
+            LaterFaults::LossAndRestart => !has_restarts || !self.has_later_loss(scenario),
+            LaterFaults::StayDown(nodes) => has_restarts && scenario.max_staying_down() < nodes,
+        }
     }
 
     fn add_later_faults<P: Protocol>(&self, scenario: &mut Scenario<P>) {
-        if self.details.needs.later != LaterFaults::None {
-            scenario.faults.restarts = scenario.faults.restarts.max(1);
+        if let LaterFaults::StayDown(nodes) = self.details.needs.later {
+            scenario.stay_down = StayDown::AtMost(scenario.max_staying_down().max(nodes));
+        } else if self.details.needs.later.has_restart() && scenario.faults.restarts == 0 {
+            (scenario.faults.restarts, scenario.stay_down) = (1, StayDown::AtMost(0));
         }
         if self.details.needs.later == LaterFaults::LossAndRestart && !self.has_later_loss(scenario)
         {
@@ -321,8 +366,17 @@ impl Violation {
         change: impl FnOnce(&mut RecoveryRules),
     ) {
         let violated = scenario.invariants.iter_mut().find(|it| it.name == self.invariant);
-        if let Some(invariant) = violated.filter(|it| it.recovery_rules().is_some()) {
+        if let Some(invariant) = violated.filter(|it| it.recovery_rules().is_some())
+        {
             change(invariant.recovery_rules_mut("a recorded fault"));
         }
+    }
+
+    fn set_despite_loss<P: Protocol>(&self, scenario: &mut Scenario<P>, value: bool) {
+        self.change_liveness(scenario, |invariant| {
+            if let Some(despite_loss) = invariant.despite_loss_mut() {
+                *despite_loss = value;
+            }
+        });
     }
 }

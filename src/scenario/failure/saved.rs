@@ -76,7 +76,11 @@ pub(crate) struct SavedNeeds {
     #[serde(skip_serializing_if = "is_default")]
     restarts: bool,
     #[serde(skip_serializing_if = "is_default")]
+    stay_down: u16,
+    #[serde(skip_serializing_if = "is_default")]
     inputs: Option<Hex>,
+    #[serde(skip_serializing_if = "is_default")]
+    seed: Option<Hex>,
 }
 
 /// A hash in 16 hexadecimal digits. As a number, JavaScript and jq would round it.
@@ -101,7 +105,7 @@ impl Details {
     #[inline]
     pub(crate) fn to_saved(&self) -> (SavedFailure, SavedNeeds) {
         let cause = match self.cause.clone() {
-            Cause::Predicate => None,
+            Cause::Predicate | Cause::Undecided => None,
             Cause::Signed(hash) => Some(SavedCause::Signature(Hex(hash))),
             Cause::Panic { source, .. } => Some(SavedCause::Panic(source)),
             Cause::Unconverged(time) => Some(SavedCause::Unconverged(time)),
@@ -114,7 +118,7 @@ impl Details {
             Context::Steps => {}
             Context::Repetition(noticed) => failure.noticed_by = Some(noticed.clone()),
             Context::Recovery(run) => {
-                let Unrecovering { cuts, loss, ref ending, could_recover, replaces: _ } = **run;
+                let Unrecovering { cuts, loss, ref ending, could_recover, .. } = **run;
                 let lost = match loss {
                     Loss::None => None,
                     Loss::Messages(count) => Some(SavedLoss::Messages(count)),
@@ -126,7 +130,7 @@ impl Details {
             }
         }
 
-        let Needs { inputs, excluded_crashes, has_drift, has_former_rules, loses_in_flight, later } =
+        let Needs { inputs, excluded_crashes, has_drift, has_former_rules, loses_in_flight, later, seed } =
             self.needs;
         let needs = SavedNeeds {
             crashes: excluded_crashes.iter().collect(),
@@ -134,7 +138,9 @@ impl Details {
             former_liveness: has_former_rules,
             drops_in_flight: loses_in_flight,
             drops_later: later == LaterFaults::LossAndRestart,
-            restarts: later != LaterFaults::None,
+            restarts: later.has_restart(),
+            stay_down: if let LaterFaults::StayDown(nodes) = later { nodes } else { 0 },
+            seed: seed.map(Hex),
             inputs: inputs.map(Hex),
         };
         (failure, needs)
@@ -159,7 +165,14 @@ impl Details {
                     Some(SavedLoss::Uncounted) => Loss::Uncounted,
                     Some(SavedLoss::Assumed) => Loss::Assumed,
                 };
-                let run = Unrecovering { cuts, loss, ending, could_recover, replaces: None };
+                let run = Unrecovering {
+                    cuts,
+                    loss,
+                    ending,
+                    could_recover,
+                    replaces: None,
+                    had_drops: false,
+                };
                 Context::Recovery(Box::new(run))
             }
             None => failure.noticed_by.map_or(Context::Steps, Context::Repetition),
@@ -168,6 +181,7 @@ impl Details {
         let later = match (needs.drops_later, needs.restarts) {
             (true, _) => LaterFaults::LossAndRestart,
             (false, true) => LaterFaults::Restart,
+            (false, false) if needs.stay_down > 0 => LaterFaults::StayDown(needs.stay_down),
             (false, false) => LaterFaults::None,
         };
         let needs = Needs {
@@ -177,6 +191,7 @@ impl Details {
             has_former_rules: needs.former_liveness,
             loses_in_flight: needs.drops_in_flight,
             later,
+            seed: needs.seed.map(|Hex(seed)| seed),
         };
         Details { text: failure.text, cause, context, needs }
     }

@@ -265,7 +265,7 @@ pub(super) fn replay_scenario<'a>(
     scenario: &'a AnyScenario,
     violation: &Violation,
 ) -> Cow<'a, AnyScenario> {
-    let mut scenario = violation.with_cuts(scenario);
+    let mut scenario = violation.with_own_case(scenario);
     if violation.invariant != NO_PANIC {
         scenario.to_mut().goals.clear();
     }

@@ -1,9 +1,12 @@
 //! Limits faults so that enough nodes stay alive: up, not paused, and connected to each other.
+//! Lasting faults also obey the numbers of the budget.
 
 use crate::protocol::{NodeId, Span};
+use crate::scenario::lasting::{LastingCrashes, LastingFaults};
 use crate::scenario::simulation::MinAvailable;
 use crate::simulate::plan::{Fault, Plan, TimedFault};
 use crate::util::lists::SharedSort;
+use crate::util::random::mix;
 use crate::util::words::pluralize;
 
 /// Accepts or rejects the faults of a run, in the order in which they begin.
@@ -15,9 +18,12 @@ pub(in crate::simulate) struct FaultFilter {
     next_hops: Option<Vec<Vec<NodeId>>>,
     /// The accepted faults that stop nodes or cut links, and have not ended.
     ongoing: Vec<TimedFault>,
-    /// How many nodes may crash, if they never restart, and those that were chosen.
-    permanent_crashes: Option<u16>,
+    lasting: LastingFaults,
+    /// The nodes that stay down.
     crashed: Vec<NodeId>,
+    /// If only some crashes are permanent: how many others are still to come before those.
+    restarts_first: Option<u32>,
+    wipes: u16,
     /// The duration to which longer faults are shortened.
     pub(super) longest: Option<Span>,
 }
@@ -27,7 +33,7 @@ impl FaultFilter {
         plan: &Plan,
         min_available: MinAvailable,
         nodes: u8,
-        permanent_crashes: Option<u16>,
+        lasting: LastingFaults,
     ) -> Self {
         let min_alive = min_available.of(nodes);
         let ongoing = Vec::new();
@@ -39,23 +45,50 @@ impl FaultFilter {
             min_alive,
             next_hops,
             ongoing,
-            permanent_crashes,
+            lasting,
             crashed,
+            restarts_first: None,
+            wipes: 0,
             longest: None,
         }
     }
 
-    /// Returns whether a sampled fault may occur. Makes a crash permanent if nodes never restart.
+    /// Returns whether a sampled fault may occur. Makes a crash permanent if its node stays down.
     pub(in crate::simulate) fn admits(&mut self, timed: &mut TimedFault) -> bool {
         timed.lasts = timed.lasts.min(self.longest.unwrap_or(timed.lasts));
-        if let (Some(max), Fault::Crash(node)) = (self.permanent_crashes, &timed.fault) {
-            if self.crashed.len() >= usize::from(max) || self.crashed.contains(node) {
-                return false;
-            }
-            self.crashed.push(*node);
-            timed.lasts = TimedFault::FOREVER;
+        let is_wipe = matches!(timed.fault, Fault::Wipe(_));
+        if is_wipe && self.lasting.wipes.is_some_and(|max| self.wipes >= max) {
+            return false;
         }
-        self.leaves_enough(timed)
+
+        if let Fault::Crash(node) = timed.fault {
+            let has_room = |max: u16| self.crashed.len() < usize::from(max);
+            let stays_down = match self.lasting.crashes {
+                _ if self.crashed.contains(&node) => return false,
+                LastingCrashes::None => false,
+                LastingCrashes::Some(max) => has_room(max) && self.ends_restarts(timed.at),
+                LastingCrashes::All(max) if has_room(max) => true,
+                LastingCrashes::All(_) => return false,
+            };
+            if stays_down {
+                self.crashed.push(node);
+                timed.lasts = TimedFault::FOREVER;
+            }
+        }
+
+        let is_admitted = self.leaves_enough(timed);
+        self.wipes = self.wipes.saturating_add(u16::from(is_admitted && is_wipe));
+        is_admitted
+    }
+
+    /// Counts a crash, and returns whether the permanent ones have begun. In half of all runs they
+    /// never do. The time of the first crash is random, and serves as the seed.
+    fn ends_restarts(&mut self, at: Span) -> bool {
+        const COUNTS: [u32; 6] = [0, 1, 3, u32::MAX, u32::MAX, u32::MAX];
+        let sample = || COUNTS[(mix(at.as_micros(), 0) % COUNTS.len() as u64) as usize];
+        let left = self.restarts_first.unwrap_or_else(sample);
+        self.restarts_first = Some(left.saturating_sub(1));
+        left == 0
     }
 
     /// Returns whether enough nodes stay alive with one more fault. A rejected fault does not count
@@ -145,7 +178,7 @@ impl Plan {
     /// Returns for each fault, in order, whether enough nodes stay alive when it is added to the
     /// earlier ones.
     fn tolerated(&self, min_available: MinAvailable, nodes: u8) -> Vec<bool> {
-        let mut filter = FaultFilter::new(self, min_available, nodes, None);
+        let mut filter = FaultFilter::new(self, min_available, nodes, LastingFaults::default());
         self.faults.iter().map(|timed| filter.leaves_enough(timed)).collect()
     }
 

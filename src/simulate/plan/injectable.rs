@@ -8,6 +8,7 @@ use crate::simulate::plan::strategy::PlanStrategy;
 use crate::simulate::plan::{Fault, Plan, permanent_cuts};
 use crate::simulate::run::recovery_check::RecoveryCheck;
 use crate::system::untyped::AnyScenario;
+use crate::util::lists::distinct;
 use crate::util::words::pluralize;
 
 impl PlanStrategy {
@@ -77,10 +78,10 @@ impl Plan {
         let assumes_restarts = scenario.faults.restarts > 0
             && RecoveryCheck::new(scenario, None) == RecoveryCheck::Due;
         if assumes_restarts
-            && self.faults.iter().any(|timed| timed.is_permanent() && timed.fault.is_crash())
+            && distinct(self.lost_nodes()).len() > usize::from(scenario.max_staying_down())
         {
-            let why = "a permanent crash: the check of recovery restarts every node, because the \
-                       fault budget has restarts";
+            let why = "a permanent crash: the check of recovery lets only as many nodes stay down as \
+                       the fault budget has crashes without a restart";
             return Some(why.to_string());
         }
         let nodes = scenario.nodes;

@@ -5,6 +5,7 @@ use proptest::test_runner::TestRunner;
 use rand::rand_core::Rng;
 
 use crate::protocol::{NodeId, Protocol, Span, Units};
+use crate::scenario::lasting::LastingFaults;
 use crate::scenario::simulation::MinAvailable;
 use crate::scenario::{FaultKinds, Scenario};
 use crate::simulate::plan::availability::FaultFilter;
@@ -67,8 +68,7 @@ pub struct PlanStrategy {
     pub(super) longest_fault: Option<Span>,
     pub(in crate::simulate) kinds: FaultKinds,
     pub(in crate::simulate) min_available: MinAvailable,
-    /// How many nodes may crash, if they never restart.
-    permanent_crashes: Option<u16>,
+    lasting: LastingFaults,
     pub(super) clients: u8,
     /// The space of workloads, if the scenario has operations.
     workloads: Option<WorkloadSpace>,
@@ -101,7 +101,7 @@ impl PlanStrategy {
             longest_fault: scenario.profile().longest_fault,
             kinds: scenario.simulated_faults(),
             min_available: config.keeps,
-            permanent_crashes: scenario.permanent_crashes(),
+            lasting: scenario.lasting_faults(),
             clients: scenario.simulated_clients(),
             workloads: scenario.workload_space(),
             may_give_up: !scenario.waits_without_retries(),
@@ -252,8 +252,7 @@ impl PlanStrategy {
 
     /// Returns the filter for the sampled faults of `plan`.
     pub(in crate::simulate) fn fault_filter(&self, plan: &Plan) -> FaultFilter {
-        let mut filter =
-            FaultFilter::new(plan, self.min_available, self.nodes, self.permanent_crashes);
+        let mut filter = FaultFilter::new(plan, self.min_available, self.nodes, self.lasting);
         filter.longest = self.longest_fault;
         filter
     }

@@ -133,7 +133,7 @@ impl Run<'_> {
     fn check_tick(&mut self, change: LastChange) -> bool {
         self.clients.forget_refusals();
         let quiescent = self.checks.has_quiescent && self.is_quiescent();
-        if self.cluster.check(change, quiescent, false, &mut self.output) == StepResult::Violated {
+        if self.cluster.check(change, quiescent, &mut self.output) == StepResult::Violated {
             self.outcome.violation = self.cluster.violation();
         }
         if self.progressed() {

@@ -1,24 +1,21 @@
-//! Checks the `recovers` and `converges` invariants of a run.
+//! Decides when a run checks liveness, and checks its `recovers` invariants.
 
 use std::panic::{RefUnwindSafe, UnwindSafe};
 
 use crate::protocol::cuts::Cuts;
 use crate::protocol::{Links, NodeId};
 use crate::recovery::{Origin, Recovery, SHORTENING_STATES, UnfinishedRun, sample_failure};
-use crate::scenario::verdict::Omission;
-use crate::scenario::{Faults, InvariantKind, Scope, Violation};
+use crate::scenario::lasting::LastingCrashes;
+use crate::scenario::{InvariantKind, Violation};
 use crate::simulate::plan::permanent_cuts;
 use crate::simulate::plan::traits::RunTraits;
 use crate::simulate::run::event_queue::{Delivery, SimEvent};
 use crate::simulate::run::{PreparedScenario, Run};
 use crate::simulate::{Plan, RunKey};
 use crate::system::SearchState;
-use crate::system::checks::check_invariant;
-use crate::system::convergence::converges_with_messages;
 use crate::system::untyped::numbered_cluster::{LastChange, RecordLevel};
 use crate::system::untyped::{AnyInvariant, AnyScenario, AnyStep};
 use crate::util::random::{Purpose, below, stream};
-use crate::util::words::pluralize;
 
 /// How many combinations of cuts a run tries, besides the one without any.
 const SAMPLED_CUTS: usize = 2;
@@ -30,8 +27,10 @@ pub(super) struct RunChecks<'a> {
     /// Whether the scenario has an [`Invariant::quiescent`](crate::Invariant::quiescent).
     pub(super) has_quiescent: bool,
     pub(super) recovery: RecoveryCheck,
-    /// Whether faults have stopped and convergence has not been checked yet.
-    pub(super) convergence_due: bool,
+    /// After faults stop: the `converges` invariants that have not been checked yet.
+    pub(super) unconverged: Vec<&'a AnyInvariant>,
+    /// Whether a timed run of one has reached its limit on steps.
+    pub(super) is_cut_off: bool,
     /// The state limit of the search for a short run that does not recover.
     recovery_states: usize,
     /// Whether an undecided recovery check ends the run as a violation would, so that it is recorded.
@@ -60,7 +59,8 @@ impl<'a> RunChecks<'a> {
             only,
             has_quiescent: prepared.scenario.has_invariant(InvariantKind::Quiescent),
             recovery: RecoveryCheck::new(prepared.scenario, only),
-            convergence_due: false,
+            unconverged: Vec::new(),
+            is_cut_off: false,
             recovery_states: state_limit(prepared, traits),
             ends_if_undecided: false,
             last_tick: CheckedTick::default(),
@@ -135,13 +135,14 @@ impl PreparedScenario<'_> {
         let trace = cluster.journal().steps;
         let (state, _) = SearchState::after_trace(self.scenario, &trace);
         let planned = permanent_cuts(plan.faults.iter(), self.scenario.nodes)?;
-        let cases = if planned.is_empty() {
-            state.viable_cuts(self.scenario, invariant)
-        } else {
-            vec![planned]
-        };
-        let continuation = cases.into_iter().find_map(|cuts| {
-            Recovery::new(self.scenario, invariant, cuts).undecided_run(Origin::State(&state))
+        let continuation = self.scenario.restart_cases().rev().find_map(|case| {
+            let mut cuts = state.viable_cuts(&case, invariant);
+            if !planned.is_empty() {
+                cuts = vec![planned];
+            }
+            cuts.into_iter().find_map(|cuts| {
+                Recovery::new(&case, invariant, cuts).undecided_run(Origin::State(&state))
+            })
         })?;
         Some(UndecidedSample { invariant: invariant.name, trace, continuation })
     }
@@ -150,14 +151,16 @@ impl PreparedScenario<'_> {
 impl Run<'_> {
     /// Checks recovery at the end of the fault phase. `converges` may have to wait for quiescence.
     pub(super) fn begin_recovery(&mut self) {
-        if self.scenario.has_invariant(InvariantKind::Converges) {
-            self.checks.convergence_due = true;
+        self.checks.unconverged = self.convergence_invariants();
+        if !self.checks.unconverged.is_empty() {
             self.check_invariants(LastChange::Anything);
-        } else if self.scenario.has_invariant(InvariantKind::Recovers) {
+        } else if self.scenario.has_invariant(InvariantKind::Recovers)
+            || self.scenario.has_invariant(InvariantKind::Converges)
+        {
             self.outcome.asked_to_settle += 1;
             self.check_invariants(LastChange::Anything);
         }
-        self.check_recovery(false);
+        self.check_recovery(|_| true);
         if self.checks.recovery == RecoveryCheck::Due {
             self.checks.recovery = RecoveryCheck::Done;
         }
@@ -174,69 +177,41 @@ impl Run<'_> {
                 }
             }
         }
-        let convergence = self.can_check_convergence();
-        self.outcome.recovery_undecided |=
-            !convergence && self.scenario.has_invariant(InvariantKind::Converges);
         self.outcome.asked_to_settle += 1;
-        self.check_recovery(convergence);
-    }
-
-    /// Whether `converges` applies in this state: the messages in flight may be lost, or there are
-    /// none. On set links, every message that was sent stays in flight.
-    pub(super) fn can_check_convergence(&self) -> bool {
-        let scenario = self.scenario;
-        let is_kept = scenario.links == Links::Set && self.metrics.measures.sent > 0;
-        // The check would restart a node without the messages that wait for it.
-        let awaits_restart = (scenario.delivers_after_restart()
-            || scenario.faults.restarts > 0 && !self.network.loses_when_down)
-            && self.nodes.iter().any(|node| node.in_flight > 0);
-        scenario.allows_implicit_loss()
-            || self.network.pending_receivers == 0
-                && self.network.deferred.is_empty()
-                && !is_kept
-                && !awaits_restart
-                && !(self.network.has_tcp && self.cluster.is_working())
-    }
-
-    /// Checks `converges` at the end of a run that was never quiescent after faults stopped. A
-    /// replay could not confirm a failure from this state, so that leaves the run unchecked.
-    pub(super) fn check_convergence_at_end(&mut self) {
-        if !self.checks.convergence_due || self.is_over() {
-            return;
-        }
-        let world = self.cluster.world(&self.in_flight());
-        let converges = self.scenario.invariants.iter().all(|invariant| match &invariant.scope {
-            Scope::Converges(within, predicate)
-                if self.checks.only.is_none_or(|only| only == invariant.name) =>
-            {
-                converges_with_messages(self.scenario, &world, *within, &**predicate)
-            }
-            _ => true,
-        });
-        self.outcome.asked_to_settle += u64::from(converges);
-        self.outcome.recovery_undecided |= !converges;
+        self.check_recovery(|_| true);
+        let unchecked = self.check_convergence(self.convergence_invariants());
+        self.outcome.recovery_undecided |= !unchecked.is_empty();
     }
 
     /// Checks the obligations that are open at the end of a run. Clients may have opened them after
     /// faults stopped, while the run waited for its progress goal.
     pub(super) fn check_responses_at_end(&mut self) {
         if self.scenario.simulation.progress.is_some() && !self.is_over() {
-            self.check_recovery_of(|invariant| invariant.has_monitor(), false);
+            self.check_recovery(|invariant| invariant.has_monitor());
         }
     }
 
-    /// Called before a restart. If the budget has crashes but no restarts, the system must also
+    /// Called before a restart. If the nodes that are down may stay down, the system must also
     /// recover without it.
     pub(super) fn check_crash_stop(&mut self) {
-        if self.may_stay_down() {
-            self.check_recovery(self.scenario.allows_implicit_loss());
+        // If some sampled crashes are permanent, other runs check that.
+        let is_sampled = matches!(self.scenario.lasting_faults().crashes, LastingCrashes::Some(_));
+        if self.may_stay_down() && !is_sampled {
+            self.check_recovery(|_| true);
+            self.check_convergence(self.convergence_invariants());
         }
     }
 
     /// Returns the cuts under which this run checks an invariant: those that its plan makes permanent,
     /// or else a sample of those that the invariant asks for.
-    fn sample_cuts(&mut self, invariant: &AnyInvariant) -> Vec<Cuts> {
-        let scenario = self.scenario;
+    fn sample_cuts(&mut self, scenario: &AnyScenario, invariant: &AnyInvariant) -> Vec<Cuts> {
+        // A node that has crashed permanently does not restart.
+        let is_lost = |node| self.faults.stays_down(node);
+        let contradicts_plan =
+            scenario.faults.restarts > 0 && self.may_stay_down() && scenario.node_ids().any(is_lost);
+        if contradicts_plan || !scenario.is_case_for(self.down_count()) {
+            return Vec::new();
+        }
         let is_viable = |cuts: &Cuts| scenario.is_viable(*cuts, |node| self.nodes[node.index()].up);
         let planned = permanent_cuts(self.faults.ongoing(), scenario.nodes);
         if planned != Some(Cuts::default()) {
@@ -260,64 +235,47 @@ impl Run<'_> {
 
     /// Whether the budget allows the nodes that are down to stay down.
     fn may_stay_down(&self) -> bool {
-        let down = self.nodes.iter().filter(|node| !node.up).count();
-        let Faults { crashes, restarts, .. } = self.scenario.faults;
-        restarts == 0 && down <= usize::from(crashes)
+        self.down_count() <= usize::from(self.scenario.max_staying_down())
     }
 
-    /// Checks the `recovers` invariants as if faults stopped now, and on request those of
-    /// `converges`.
-    fn check_recovery(&mut self, convergence: bool) {
-        self.check_recovery_of(|_| true, convergence);
+    pub(super) fn down_count(&self) -> usize {
+        self.nodes.iter().filter(|node| !node.up).count()
     }
 
-    fn check_recovery_of(&mut self, is_due: fn(&AnyInvariant) -> bool, convergence: bool) {
-        let scenario = self.scenario;
-        let only = self.checks.only;
+    /// Checks the `recovers` invariants that are due, as if faults stopped now.
+    fn check_recovery(&mut self, is_due: fn(&AnyInvariant) -> bool) {
+        let (scenario, only) = (self.scenario, self.checks.only);
         let mut world = None;
-        for invariant in scenario
-            .invariants
-            .iter()
-            .filter(|invariant| is_due(invariant) && only.is_none_or(|only| only == invariant.name))
-        {
-            let failure = match &invariant.scope {
-                _ if self.outcome.violation.is_some() => return,
-                _ if invariant.kind() == InvariantKind::Recovers => {
-                    let world = world.get_or_insert_with(|| self.cluster.world(&self.in_flight()));
-                    let monitor = scenario
-                        .monitor_index(invariant.name)
-                        .map(|index| self.cluster.monitor(index));
-                    let origin = Origin::World(world, monitor.as_ref());
-                    let cases = self.sample_cuts(invariant);
-                    let failure = sample_failure(
-                        scenario,
-                        invariant,
-                        &cases,
-                        origin,
-                        self.checks.recovery_states,
-                    );
-                    self.outcome.recovery_undecided |= failure.is_err();
-                    match failure {
-                        Ok(run) => run.map(|run| run.failure(invariant.name)),
-                        Err(_) if self.checks.ends_if_undecided => {
-                            Some(Violation::new(invariant.name, "it is undecided".to_string()))
-                        }
-                        Err(_) => None,
-                    }
+        for invariant in scenario.invariants.iter().filter(|invariant| {
+            invariant.kind() == InvariantKind::Recovers
+                && is_due(invariant)
+                && only.is_none_or(|only| only == invariant.name)
+        }) {
+            if self.outcome.violation.is_some() {
+                return;
+            }
+
+            let world = world.get_or_insert_with(|| self.cluster.world(&self.in_flight()));
+            let monitor =
+                scenario.monitor_index(invariant.name).map(|index| self.cluster.monitor(index));
+            let (origin, max) =
+                (Origin::World(world, monitor.as_ref()), self.checks.recovery_states);
+            let cuts = &mut |case: &AnyScenario| self.sample_cuts(case, invariant);
+            let failure = sample_failure(scenario, invariant, cuts, origin, max);
+
+            self.outcome.recovery_undecided |= failure.is_err();
+            self.outcome.violation = match failure {
+                Ok(run) => run.map(|run| run.failure(invariant.name)),
+                Err(_) if self.checks.ends_if_undecided => {
+                    Some(Violation::new(invariant.name, "it is undecided".to_string()))
                 }
-                Scope::Converges(..) if convergence => {
-                    let result =
-                        check_invariant(invariant, scenario, &self.cluster.world(&[]), None);
-                    result.err().map(|reason| Violation::because(invariant.name, reason))
-                }
-                _ => None,
+                Err(_) => None,
             };
-            self.outcome.violation = failure;
         }
     }
 
     /// Returns receiver, sender and slot of each message in flight, in the order of arrival.
-    fn in_flight(&self) -> Vec<(NodeId, NodeId, u32)> {
+    pub(super) fn in_flight(&self) -> Vec<(NodeId, NodeId, u32)> {
         // A replay on set links cannot know which messages were in flight: they are all lost, or
         // all kept.
         if self.scenario.links == Links::Set {
@@ -352,17 +310,4 @@ impl Run<'_> {
 pub(crate) fn checks_liveness(scenario: &AnyScenario) -> bool {
     scenario.simulation.progress.is_some()
         || RecoveryCheck::new(scenario, None) == RecoveryCheck::Due
-}
-
-/// Returns the omission if `converges` was neither confirmed nor refuted in `runs` runs.
-pub(in crate::simulate) fn unconverged(scenario: &AnyScenario, runs: u64) -> Option<Omission> {
-    let converges =
-        scenario.invariants.iter().filter(|invariant| invariant.kind() == InvariantKind::Converges);
-    let invariant = converges.map(|invariant| invariant.name).collect::<Vec<_>>().join("` or `");
-    let why = format!(
-        "{} reached no quiescent state after faults stopped, and did not converge from the last \
-         state, or panicked on the way; Invariant::recovers needs no quiescence",
-        pluralize(runs, "run")
-    );
-    (runs > 0 && !invariant.is_empty()).then_some(Omission::Recovery { invariant, why })
 }

@@ -29,7 +29,7 @@ impl Run<'_> {
         };
         // Invariants on messages in flight are checked after this step's messages are sent.
         let check_inline = !self.network.tracks_in_flight
-            && !self.checks.convergence_due
+            && self.checks.unconverged.is_empty()
             && self.network.deferred.is_empty();
         let quiescent = check_inline.then_some(self.network.pending_receivers == 0);
         self.output.now = self.now;
@@ -173,14 +173,12 @@ impl Run<'_> {
     /// Checks the invariants and records the goals reached after a change.
     pub(super) fn check_invariants(&mut self, since: LastChange) {
         let quiescent = self.is_quiescent();
-        let convergence_due = self.checks.convergence_due && self.can_check_convergence();
-        self.checks.convergence_due &= !convergence_due;
-        self.outcome.asked_to_settle += u64::from(convergence_due);
         self.record_quiescence(quiescent);
-        if self.cluster.check(since, quiescent, convergence_due, &mut self.output)
-            == StepResult::Violated
-        {
+        if self.cluster.check(since, quiescent, &mut self.output) == StepResult::Violated {
             self.outcome.violation = self.cluster.violation();
+        }
+        if !self.checks.unconverged.is_empty() {
+            self.check_due_convergence();
         }
     }
 

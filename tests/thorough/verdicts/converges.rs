@@ -1,5 +1,7 @@
 //! `converges` loses no message unasked, and neither its seed nor its limit decides.
 
+use splitbrain::testing::{PropertyStatus, assert_reproduces};
+
 use super::*;
 
 /// Copies a value to the other node, once.
@@ -24,14 +26,45 @@ impl Protocol for Copier {
     }
 }
 
+fn same() -> Invariant<Copier> {
+    Invariant::<Copier>::converges("same", "", 5.s(), |_, nodes| {
+        require(nodes[0].state == nodes[1].state, "they differ")
+    })
+}
+
+fn copier(invariant: Invariant<Copier>) -> Scenario<Copier> {
+    Scenario::new("copier", Copier, 2).client([(at(0), 1)]).invariant(invariant)
+}
+
 #[test]
 fn without_drops_no_message_is_lost() {
-    let same = Invariant::<Copier>::converges("same", "", 5.s(), |_, nodes| {
-        require(nodes[0].state == nodes[1].state, "they differ")
-    });
-    assert_not_accused(check(
-        &Scenario::new("copier", Copier, 2).client([(at(0), 1)]).invariant(same),
-    ))
+    check(&copier(same())).assert_holds();
+}
+
+#[test]
+fn a_message_is_lost_if_the_scenario_or_the_property_says_so() {
+    let lossy = [
+        copier(same()).faults(DROP),
+        copier(same()).links(Links::Set),
+        copier(same().despite_loss()),
+    ];
+    for scenario in lossy {
+        scenario.explore().assert_violates("same");
+    }
+    let fifo = copier(same().despite_loss()).links(Links::Fifo);
+    assert!(matches!(fifo.explore().verdict, Verdict::Inconclusive { .. }));
+}
+
+#[test]
+fn a_file_keeps_its_loss() {
+    let folder = keep("lost-copy", copier(same().despite_loss()).explore(), "same");
+    assert_rejected(&folder, copier(same()));
+}
+
+#[test]
+fn a_pass_is_called_sampled() {
+    let checked = check(&copier(same()));
+    assert_eq!(checked.facts().properties, [("same", PropertyStatus::Sampled)]);
 }
 
 /// Is ready after `least` to `most` seconds. It may also poll each millisecond.
@@ -76,6 +109,80 @@ fn half_of_all_runs_miss_the_deadline() {
 }
 
 #[test]
+fn a_file_repeats_the_seed_of_its_run() {
+    let scenario = boots(Boot { least: 1, most: 20, polls: false }, 19.s());
+    scenario.explore().assert_holds();
+    let folder = keep("late-boot", sample(&scenario, 2_000), "ready");
+    assert_reproduces(&folder, &[scenario]);
+}
+
+#[test]
+fn no_seed_misses_a_deadline_that_the_delays_meet() {
+    check(&boots(Boot { least: 1, most: 20, polls: false }, 20.s())).assert_holds();
+}
+
+#[test]
 fn half_a_minute_is_less_than_a_minute() {
-    assert_not_accused(boots(Boot { least: 30, most: 31, polls: true }, 60.s()).explore())
+    let polling = |within| boots(Boot { least: 30, most: 31, polls: true }, within).explore();
+    polling(60.s()).assert_holds();
+    polling(29.s()).assert_violates("ready");
+}
+
+#[test]
+fn the_limit_on_steps_leaves_it_undecided() {
+    let scenario = boots(Boot { least: 300, most: 301, polls: true }, 600.s())
+        .simulation(SimulationConfig::default().lasts(1.s(), 1.s()));
+    for checked in [scenario.explore(), sample(&scenario, 2)] {
+        assert!(matches!(checked.verdict, Verdict::Inconclusive { .. }), "{}", checked.verdict);
+        assert_no_pass(checked);
+    }
+    let checked = scenario.check_using(&options().runs(2));
+    assert!(matches!(checked.verdict, Verdict::Inconclusive { .. }), "{}", checked.verdict);
+    assert_no_pass(checked);
+}
+
+/// n0 calls n1 again and again, and accepts only the answer to its last call.
+#[data(Saved)]
+struct Impatient {
+    millis: u64,
+    is_answered: bool,
+}
+
+impl Protocol for Impatient {
+    type State = Option<u8>;
+    type Message = u8;
+    type Timer = ();
+    type Input = Nothing;
+    type Event = Nothing;
+    fn start(&self, out: &mut Outbox<Self>) -> Option<u8> {
+        (out.me() == NodeId(0)).then(|| out.set_timer((), self.millis.ms())).map(|()| 0)
+    }
+    fn on_timeout(&self, call: &mut Option<u8>, _: (), out: &mut Outbox<Self>) {
+        out.send(NodeId(1), *call.insert(call.unwrap().wrapping_add(1)));
+        out.set_timer((), self.millis.ms())
+    }
+    fn on_message(&self, call: &mut Option<u8>, from: NodeId, number: u8, out: &mut Outbox<Self>) {
+        if out.me() == NodeId(1) && self.is_answered {
+            out.send(from, number)
+        } else if *call == Some(number) {
+            *call = None;
+            out.cancel_timer(())
+        }
+    }
+}
+
+fn impatient(millis: u64, is_answered: bool, within: Span) -> Scenario<Impatient> {
+    Scenario::new("impatient", Impatient { millis, is_answered }, 2)
+        .timer("calls", |_| true, settings::TimerBound::Times(2))
+        .invariant(Invariant::<Impatient>::converges("answered", "", within, |_, nodes| {
+            require(nodes[0].state.is_none(), "it waits")
+        }))
+}
+
+#[test]
+fn round_trips_fit_in_the_timeout_and_the_deadline() {
+    for (millis, within) in [(5, 1.s()), (1_000, 1.s() + 50.ms()), (1, 3.ms())] {
+        impatient(millis, true, within).explore().assert_holds();
+        impatient(millis, false, within).explore().assert_violates("answered");
+    }
 }

@@ -141,7 +141,6 @@ impl<P: Protocol> Cluster for TypedCluster<'_, P> {
         &mut self,
         change: LastChange,
         quiescent: bool,
-        must_converge: bool,
         output: &mut StepOutput,
     ) -> StepResult {
         if self.level == RecordLevel::Watched {
@@ -154,9 +153,8 @@ impl<P: Protocol> Cluster for TypedCluster<'_, P> {
             // Invariants that read the messages in flight must be checked again.
             LastChange::Messages => (None, !self.tracks_mailboxes),
         };
-        let must_converge = must_converge && !self.has_drifted();
         self.evaluate(
-            CheckScope { quiescent, must_converge, changed, unchanged, observed: true },
+            CheckScope { quiescent, must_converge: false, changed, unchanged, observed: true },
             output,
         )
     }

@@ -1,0 +1,96 @@
+//! The faults whose effect lasts: nodes that stay down, and disks that are lost.
+//!
+//! A check of liveness either restarts all nodes that are down, or none. If only some of them may
+//! stay down, the main search restarts the others, and faults stop after that.
+
+use std::borrow::Cow;
+
+use crate::protocol::Protocol;
+use crate::scenario::{Faults, Scenario};
+
+/// How many nodes may stay down after faults stop.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum StayDown {
+    /// As many as the budget has crashes without a restart.
+    ByBudget,
+    /// This many, in a copy with another budget.
+    AtMost(u16),
+    /// This copy has no restarts, and stands only for the case that up to this many nodes stay down.
+    OnlyCase(u16),
+}
+
+impl<P: Protocol> Scenario<P> {
+    /// Returns how many nodes may stay down. A wipe is a fault, so nothing forces one to happen.
+    pub(crate) fn max_staying_down(&self) -> u16 {
+        let Faults { crashes, restarts, .. } = self.faults;
+        match self.stay_down {
+            StayDown::AtMost(max) | StayDown::OnlyCase(max) => max,
+            StayDown::ByBudget if restarts > 0 && self.runs_programs() => 0,
+            StayDown::ByBudget => crashes.saturating_sub(restarts),
+        }
+    }
+
+    /// Returns the scenarios in which liveness is checked. In each, the nodes that are down restart
+    /// if it has restarts, and otherwise stay down.
+    pub(crate) fn restart_cases(&self) -> impl DoubleEndedIterator<Item = Cow<'_, Scenario<P>>> {
+        let max = Some(self.max_staying_down()).filter(|max| *max > 0 && self.faults.restarts > 0);
+        let staying_down = max.into_iter().map(|max| Cow::Owned(self.staying_down(max)));
+        std::iter::once(Cow::Borrowed(self)).chain(staying_down)
+    }
+
+    /// Returns those that apply to a state in which `down` nodes are down. A restart comes last, because
+    /// the node may have a long backlog.
+    pub(crate) fn restart_cases_for(&self, down: usize) -> impl Iterator<Item = Cow<'_, Scenario<P>>> {
+        self.restart_cases().rev().filter(move |case| case.is_case_for(down))
+    }
+
+    /// Returns the copy that checks only the case that up to `max` nodes stay down.
+    pub(crate) fn staying_down(&self, max: u16) -> Scenario<P> {
+        let faults = Faults { restarts: 0, ..self.faults };
+        Scenario { faults, stay_down: StayDown::OnlyCase(max), ..self.clone() }
+    }
+
+    /// Whether this is such a copy.
+    pub(crate) fn is_case_of_staying_down(&self) -> bool {
+        matches!(self.stay_down, StayDown::OnlyCase(_))
+    }
+
+    /// Whether this case checks liveness from a state in which `down` nodes are down.
+    pub(crate) fn is_case_for(&self, down: usize) -> bool {
+        match self.stay_down {
+            StayDown::OnlyCase(max) => (1..=usize::from(max)).contains(&down),
+            StayDown::ByBudget | StayDown::AtMost(_) => true,
+        }
+    }
+
+    /// Returns the lasting faults of a sampled run.
+    pub(crate) fn lasting_faults(&self) -> LastingFaults {
+        let crashes = match (self.permanent_crashes(), self.max_staying_down()) {
+            (Some(max), _) => LastingCrashes::All(max),
+            (None, max @ 1..) if !self.has_explicit_kinds() => LastingCrashes::Some(max),
+            (None, _) => LastingCrashes::None,
+        };
+        // `FaultKinds::wipes` alone states no number.
+        let wipes = Some(self.faults.wipes).filter(|max| (1..Faults::ANY).contains(max));
+        LastingFaults { crashes, wipes: if self.runs_programs() { None } else { wipes } }
+    }
+}
+
+/// The numbers of a fault budget that a sampled run obeys.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(crate) struct LastingFaults {
+    pub(crate) crashes: LastingCrashes,
+    /// The most disks that are lost, if there is a limit.
+    pub(crate) wipes: Option<u16>,
+}
+
+/// Which crashes of a sampled run are permanent.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(crate) enum LastingCrashes {
+    #[default]
+    None,
+    /// Up to this many. The others end in a restart.
+    Some(u16),
+    /// There are up to this many, and no others.
+    All(u16),
+}
