@@ -1,6 +1,7 @@
 //! `converges` loses no message unasked, and neither its seed nor its limit decides.
 
-use splitbrain::testing::{PropertyStatus, assert_reproduces};
+use splitbrain::report::PropertyStatus;
+use splitbrain::testing::assert_reproduces;
 
 use super::*;
 

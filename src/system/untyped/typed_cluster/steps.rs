@@ -216,12 +216,6 @@ impl<'a, P: Protocol> TypedCluster<'a, P> {
         world
     }
 
-    /// Whether a timeout has broken the order. That takes a timer that has waited for a message, or a
-    /// clock that has changed its rate.
-    pub(super) fn has_drifted(&self) -> bool {
-        self.orders.iter().map(TimerOrder::early_timeouts).sum::<u64>() > self.early_in_prefix
-    }
-
     #[inline]
     pub(super) fn has_live_receiver(&self, mut sends: &[(NodeId, u32)]) -> bool {
         while let [(to, _), later @ ..] = sends {
