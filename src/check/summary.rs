@@ -127,7 +127,9 @@ impl CheckState {
     fn convergence_lines(&self) -> Vec<String> {
         let searched = self.scenario.invariants.iter().filter(|it| self.has_searched(it));
         let converges = searched.filter(|it| it.convergence_rules().is_some());
-        converges.map(|it| format!("`{}` on one schedule from each searched state", it.name)).collect()
+        converges
+            .map(|it| format!("`{}` on one schedule from each searched state", it.name))
+            .collect()
     }
 
     /// Says which properties were sampled, in how many runs and with which faults.

@@ -100,7 +100,10 @@ pub(super) fn check_recovery<'a>(
             for cuts in scenario.cuts_of(invariant) {
                 let timeouts = case.check(cuts, observer)?;
                 longest = longest.zip(timeouts).map(|(one, other)| one.max(other));
-                if case.results.found.len() > found || case.results.stop.is_some() || case.results.needs_order.contains(&invariant.name) {
+                if case.results.found.len() > found
+                    || case.results.stop.is_some()
+                    || case.results.needs_order.contains(&invariant.name)
+                {
                     break 'cases;
                 }
             }

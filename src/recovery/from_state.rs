@@ -55,7 +55,8 @@ impl SearchState {
     ) -> Option<(Violation, FailingRun)> {
         let invariant = scenario.find_invariant(name?)?;
         invariant.recovery_rules()?;
-        let run = scenario.restart_cases().rev().find_map(|case| self.failing_run(&case, invariant))?;
+        let run =
+            scenario.restart_cases().rev().find_map(|case| self.failing_run(&case, invariant))?;
         Some((run.failure(invariant.name), run))
     }
 
@@ -165,7 +166,8 @@ impl SearchState {
         invariant: &AnyInvariant,
     ) -> Vec<Cuts> {
         let down = self.world.nodes.iter().filter(|node| !node.up).count();
-        if self.panicked.is_some() || !scenario.is_case_for(down)
+        if self.panicked.is_some()
+            || !scenario.is_case_for(down)
             || invariant.keeps_order() && scenario.has_drifted(&self.world.nodes)
         {
             return Vec::new();

@@ -40,7 +40,10 @@ impl<P: Protocol> Scenario<P> {
 
     /// Returns those that apply to a state in which `down` nodes are down. A restart comes last, because
     /// the node may have a long backlog.
-    pub(crate) fn restart_cases_for(&self, down: usize) -> impl Iterator<Item = Cow<'_, Scenario<P>>> {
+    pub(crate) fn restart_cases_for(
+        &self,
+        down: usize,
+    ) -> impl Iterator<Item = Cow<'_, Scenario<P>>> {
         self.restart_cases().rev().filter(move |case| case.is_case_for(down))
     }
 

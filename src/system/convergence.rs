@@ -105,7 +105,11 @@ impl<'c> ConvergenceCheck<'c> {
     /// Returns the check of an invariant, if `converges` has created it.
     pub(crate) fn of(invariant: &'c AnyInvariant) -> Option<Self> {
         let Scope::Converges(rules, predicate) = &invariant.scope else { return None };
-        Some(ConvergenceCheck { rules: *rules, is_former: invariant.has_former_rules, predicate: &**predicate })
+        Some(ConvergenceCheck {
+            rules: *rules,
+            is_former: invariant.has_former_rules,
+            predicate: &**predicate,
+        })
     }
 
     /// Returns whether a continuation can start in a state in which `down` nodes are down.
@@ -164,7 +168,9 @@ impl<'c> ConvergenceCheck<'c> {
         let taken = format!("after {steps} steps, which take less than {}", self.rules.within);
         match self.is_former {
             true => Reason::stated(format!("without further faults, not {taken}")),
-            false => Reason::new(Cause::Undecided, format!("its schedule has not converged {taken}")),
+            false => {
+                Reason::new(Cause::Undecided, format!("its schedule has not converged {taken}"))
+            }
         }
     }
 

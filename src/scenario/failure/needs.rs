@@ -366,8 +366,7 @@ impl Violation {
         change: impl FnOnce(&mut RecoveryRules),
     ) {
         let violated = scenario.invariants.iter_mut().find(|it| it.name == self.invariant);
-        if let Some(invariant) = violated.filter(|it| it.recovery_rules().is_some())
-        {
+        if let Some(invariant) = violated.filter(|it| it.recovery_rules().is_some()) {
             change(invariant.recovery_rules_mut("a recorded fault"));
         }
     }

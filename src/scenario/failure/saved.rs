@@ -130,8 +130,15 @@ impl Details {
             }
         }
 
-        let Needs { inputs, excluded_crashes, has_drift, has_former_rules, loses_in_flight, later, seed } =
-            self.needs;
+        let Needs {
+            inputs,
+            excluded_crashes,
+            has_drift,
+            has_former_rules,
+            loses_in_flight,
+            later,
+            seed,
+        } = self.needs;
         let needs = SavedNeeds {
             crashes: excluded_crashes.iter().collect(),
             drift: has_drift,

@@ -207,8 +207,9 @@ impl Run<'_> {
     fn sample_cuts(&mut self, scenario: &AnyScenario, invariant: &AnyInvariant) -> Vec<Cuts> {
         // A node that has crashed permanently does not restart.
         let is_lost = |node| self.faults.stays_down(node);
-        let contradicts_plan =
-            scenario.faults.restarts > 0 && self.may_stay_down() && scenario.node_ids().any(is_lost);
+        let contradicts_plan = scenario.faults.restarts > 0
+            && self.may_stay_down()
+            && scenario.node_ids().any(is_lost);
         if contradicts_plan || !scenario.is_case_for(self.down_count()) {
             return Vec::new();
         }

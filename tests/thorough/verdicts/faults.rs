@@ -135,7 +135,7 @@ fn mirror(wipes: u16) -> Scenario<Mirror> {
         .client([(at(0), true), (at(0), false)])
         .faults(Faults { wipes, ..CRASH })
         .invariant(Invariant::history("kept", "", (false, false), kept))
-.simulation(SimulationConfig::default().repeats(false))
+        .simulation(SimulationConfig::default().repeats(false))
 }
 
 #[test]

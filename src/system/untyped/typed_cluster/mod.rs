@@ -34,8 +34,8 @@ pub(super) struct TypedClusterFactory<P: Protocol> {
     scenario: Scenario<P>,
     knockout: Option<Knockout>,
     timer_log: Mutex<TimerLog<P::Timer>>,
-    /// If the order of timers is tracked: how many timeouts of the prefix break it.
-    early_in_prefix: Option<u64>,
+    /// Whether its clusters track the order of timers.
+    tracks_order: bool,
 }
 
 impl<P: Protocol> TypedClusterFactory<P> {
@@ -48,7 +48,7 @@ impl<P: Protocol> TypedClusterFactory<P> {
             scenario: typed(original, erased),
             knockout,
             timer_log: Mutex::new(TimerLog::new()),
-            early_in_prefix: erased.tracks_order().then(|| erased.early_in_prefix()),
+            tracks_order: erased.tracks_order(),
         }
     }
 }
@@ -83,7 +83,6 @@ struct TypedCluster<'a, P: Protocol> {
     timers: Vec<TimerIds<P::Timer>>,
     /// By node, or empty if no invariant depends on the order of timers.
     orders: Vec<TimerOrder<P::Timer>>,
-    early_in_prefix: u64,
     /// Set if the timers are those of a model.
     timer_log: Option<&'a Mutex<TimerLog<P::Timer>>>,
     /// The last client request.
@@ -120,7 +119,7 @@ struct TypedCluster<'a, P: Protocol> {
 
 impl<'a, P: Protocol> TypedCluster<'a, P> {
     fn new(
-        TypedClusterFactory { scenario, knockout, timer_log, early_in_prefix }: &'a TypedClusterFactory<P>,
+        TypedClusterFactory { scenario, knockout, timer_log, tracks_order }: &'a TypedClusterFactory<P>,
         (seed, run): (u64, u64),
         only: Option<&'a str>,
         level: RecordLevel,
@@ -153,9 +152,8 @@ impl<'a, P: Protocol> TypedCluster<'a, P> {
             timers: scenario.node_ids().map(|_| TimerIds::new()).collect(),
             orders: vec![
                 TimerOrder::new(OrderUse::Observed);
-                early_in_prefix.map_or(0, |_| scenario.nodes)
+                if *tracks_order { scenario.nodes } else { 0 }
             ],
-            early_in_prefix: early_in_prefix.unwrap_or(0),
             timer_log: (scenario.has_model_timers() || scenario.profile().is_service)
                 .then_some(timer_log),
             input: None,

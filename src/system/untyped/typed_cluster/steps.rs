@@ -9,7 +9,6 @@ use crate::scenario::invariant::GoalCondition;
 use crate::scenario::rules::To;
 use crate::system::refinement::simulation::{RunParts, RunRefinement};
 use crate::system::search_state::violations_of;
-use crate::system::timer_order::TimerOrder;
 use crate::system::untyped::AnyWorld;
 use crate::system::untyped::numbered_cluster::{DynHash, RecordLevel, StepOutput, StepResult};
 use crate::system::untyped::scenario::untyped_world;
