@@ -44,10 +44,10 @@ impl Exploration {
         // Recovery is checked after everything else, and for each invariant separately.
         let is_unrelated = |omission: &Omission| match omission {
             Omission::FaultNotInjected(_) => {
-                !invariant.recovery_rules().is_some_and(|rules| rules.despite_loss)
-                    && invariant.max_cuts() == 0
+                !invariant.is_despite_loss() && invariant.max_cuts() == 0
             }
-            omission => matches!(omission, Omission::Recovery { .. }),
+            Omission::Recovery { invariant: other, .. } => other != invariant.name,
+            _ => false,
         };
         self.evidence.unreached.is_empty() && self.evidence.omitted.iter().all(is_unrelated)
     }

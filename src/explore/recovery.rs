@@ -13,10 +13,11 @@ use crate::observer::{Observer, Progress};
 use crate::protocol::Protocol;
 use crate::protocol::cuts::Cuts;
 use crate::recovery::{Batching, Origin, OriginVisitor, Recovery, RecoveryResult, RecoverySize};
+use crate::scenario::Violation;
 use crate::scenario::audit::KnownViolation;
 use crate::scenario::facts::{RecoveryBound, StopReason, UndecidedRun};
+use crate::scenario::recovery::OrderUse;
 use crate::scenario::verdict::Omission;
-use crate::scenario::{Scope, Violation};
 use crate::system::search_state::initial_monitors;
 use crate::system::untyped::{AnyInvariant, AnyScenario, AnyStep};
 use crate::system::{SearchState, Start};
@@ -49,6 +50,8 @@ pub(super) struct RecoveryResults {
     pub(super) has_longer_runs: bool,
     /// The invariants that hold only if timers keep their delays.
     pub(super) drifting: BTreeSet<&'static str>,
+    /// The invariants that are left to a search which keeps the order of timers.
+    pub(super) needs_order: Vec<&'static str>,
     /// The monitors of `responds` that open no obligation within the state constraint.
     pub(super) never_opened: Vec<usize>,
     /// Why the remaining invariants are undecided.
@@ -77,31 +80,39 @@ pub(super) fn check_recovery<'a>(
     }
     for invariant in &scenario.invariants {
         let is_requested = limits.only.as_ref().is_none_or(|only| only == invariant.name);
-        if let Scope::Converges(within, _) = &invariant.scope
+        if let Some(rules) = invariant.convergence_rules()
             && is_requested
         {
-            let bound = RecoveryBound::Time { max: *within, loss: scenario.allows_implicit_loss() };
+            let bound = RecoveryBound::Time { max: rules.within, loss: rules.loses_all(scenario) };
             results.summaries.push((invariant.name, bound));
         }
         let Some(rules) = invariant.recovery_rules() else { continue };
         if !is_requested || !limits.all_invariants && !results.found.is_empty() {
             continue;
         }
-        let mut case = Case { scenario, limits, search, prefix, invariant, results: &mut results };
         // The most timeouts so far, or `None` once a case has not passed.
         let mut longest = Some(0);
-        let (found, unknown) = (case.results.found.len(), case.results.unknown.len());
-        for cuts in scenario.cuts_of(invariant) {
-            let timeouts = case.check(cuts, observer)?;
-            longest = longest.zip(timeouts).map(|(one, other)| one.max(other));
-            if case.results.found.len() > found || case.results.stop.is_some() {
-                break;
+        let (found, unknown) = (results.found.len(), results.unknown.len());
+        'cases: for scenario in scenario.restart_cases() {
+            let scenario = &*scenario;
+            let mut case =
+                Case { scenario, limits, search, prefix, invariant, results: &mut results };
+            for cuts in scenario.cuts_of(invariant) {
+                let timeouts = case.check(cuts, observer)?;
+                longest = longest.zip(timeouts).map(|(one, other)| one.max(other));
+                if case.results.found.len() > found
+                    || case.results.stop.is_some()
+                    || case.results.needs_order.contains(&invariant.name)
+                {
+                    break 'cases;
+                }
             }
         }
-        // One reason is enough, and a violation needs none.
-        let is_violated = results.found.len() > found;
-        results.unknown.truncate(unknown + usize::from(!is_violated));
-        results.undecided.retain(|run| !is_violated || run.invariant != invariant.name);
+        // One reason is enough. A violation needs none, and another search has its own.
+        let is_open =
+            results.found.len() == found && !results.needs_order.contains(&invariant.name);
+        results.unknown.truncate(unknown + usize::from(is_open));
+        results.undecided.retain(|run| is_open || run.invariant != invariant.name);
         let Some(timeouts) = longest else { continue };
         let bound = match rules.loss(scenario) {
             Some(loss) if rules.is_stability() => RecoveryBound::Stable { loss },
@@ -186,6 +197,10 @@ impl<'a, S: Search<'a>> Case<'_, S> {
             self.results.unknown.push(omission);
             return Ok(None);
         }
+        if witnesses.need_another_order(&result, &mut witness, cuts) {
+            self.results.needs_order.push(name);
+            return Ok(None);
+        }
         match result {
             RecoveryResult::Within(timeouts) => {
                 self.results.notes.extend(notes(scenario, &mut recovery));
@@ -194,6 +209,7 @@ impl<'a, S: Search<'a>> Case<'_, S> {
                 if let Some(monitor) = scenario.monitor_index(name)
                     && scenario.has_constraint()
                     && cuts.is_empty()
+                    && !scenario.is_case_of_staying_down()
                     && !recovery.has_pending_state()
                     && !opens_within_constraint(scenario, search, prefix, monitor)
                 {
@@ -249,6 +265,9 @@ impl<'a, S: Search<'a>> Case<'_, S> {
         if !cuts.is_empty() {
             why = self.scenario.with_node_names(&format!("with the cut {cuts}, ")) + &why;
         }
+        if self.scenario.is_case_of_staying_down() {
+            why.insert_str(0, "if a node stays down, ");
+        }
         let invariant = self.invariant.name.to_string();
         self.results.unknown.push(Omission::Recovery { invariant, why });
     }
@@ -270,6 +289,39 @@ impl<'a, S: Search<'a>> Witnesses<'_, S> {
 
     fn state(&self, number: usize) -> SearchState {
         SearchState::after_trace(self.scenario, &self.trace(number)).0
+    }
+
+    /// Whether a search that has ignored the order of timers owes its `result` to that. If not, gives
+    /// the `witness` of a failure the reason that it has with the order kept.
+    fn need_another_order(
+        &self,
+        result: &RecoveryResult,
+        witness: &mut Option<Witness>,
+        cuts: Cuts,
+    ) -> bool {
+        let Witnesses { scenario, prefix, invariant, .. } = *self;
+        if scenario.timer_order != OrderUse::Ignored || !invariant.keeps_order() {
+            return false;
+        }
+        let trace = match (result, &*witness) {
+            (RecoveryResult::Fails(_), Some((_, steps))) => [prefix, steps].concat(),
+            (RecoveryResult::Fails(origin) | RecoveryResult::Undecided { origin, .. }, _) => {
+                self.trace(*origin)
+            }
+            (RecoveryResult::Within(_) | RecoveryResult::Unknown(_), _) => return false,
+        };
+        let scenario = &scenario.observing_order();
+        let (state, _) = SearchState::after_trace(scenario, &trace);
+        if !scenario.depends_on_order(&state.world.nodes) {
+            return false;
+        }
+
+        if let (RecoveryResult::Fails(_), Some((violation, _))) = (result, witness) {
+            let ordered = state.recovery_violation(scenario, Some(invariant.name));
+            return ordered.map(|(ordered, _)| *violation = ordered).is_none();
+        }
+        scenario.has_drifted(&state.world.nodes)
+            || Recovery::new(scenario, invariant, cuts).is_decided_by_delays(Origin::State(&state))
     }
 
     /// Returns the counterexample from the state `start`, if a replay confirms it.

@@ -7,14 +7,16 @@ use crate::protocol::Protocol;
 use crate::scenario::facts::{Facts, Note};
 use crate::scenario::unreplayable::remedy;
 use crate::scenario::verdict::Verdict;
-use crate::scenario::{DETERMINISTIC, Faults, InvariantKind};
+use crate::scenario::{DETERMINISTIC, InvariantKind};
 use crate::simulate::plan::injectable::fault_notes;
 use crate::simulate::plan::traits::RunTraits;
 use crate::simulate::run::clock::clamped_clocks;
 use crate::simulate::{Campaign, Failure, Plans, RunId, Simulation, TimedFault};
+use crate::system::timer_order::{EarlyTimeout, first_out_of_order};
 use crate::system::untested::caveats;
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
 use crate::system::{CheckedBy, SearchState};
+use crate::util::shape::simplified_debug;
 
 /// Returns the facts of an exploration.
 pub(crate) fn explored_facts(scenario: &AnyScenario, explored: &Exploration) -> Facts {
@@ -25,6 +27,7 @@ pub(crate) fn explored_facts(scenario: &AnyScenario, explored: &Exploration) -> 
 
     let drift = |found: &Found| drift_note(scenario, &found.invariant, &found.trace);
     facts.notes.extend(explored.found.iter().filter_map(drift));
+    facts.notes.extend(explored.found.iter().filter_map(|found| order_note(scenario, found)));
 
     facts.omitted.clone_from(&explored.evidence.omitted);
     if !matches!(explored.verdict, Verdict::Holds { .. } | Verdict::Inconclusive { .. }) {
@@ -100,7 +103,6 @@ pub(crate) fn simulated_facts(
         notes.push(remedy(scenario).to_string());
     }
     notes.extend(audit_note(scenario, &simulated.verdict));
-    notes.extend(stall_note(scenario, simulated));
     notes.extend(pause_note(scenario, campaign, simulated));
     notes.extend(guard_note(scenario, &simulated.verdict));
 
@@ -164,12 +166,29 @@ pub(crate) fn drift_note(
     invariant: &str,
     trace: &[AnyStep],
 ) -> Option<Note> {
+    let despite_drift = scenario.find_invariant(invariant)?.despite_drift;
+    let scenario = &scenario.without_drift(invariant)?;
     let invariant = scenario.find_invariant(invariant)?;
-    invariant.recovery_rules().filter(|rules| !rules.ignores_drift(scenario))?;
     let (state, _) = SearchState::after_trace(scenario, trace);
-    state
-        .recovers_without_drift(scenario, invariant)
-        .then_some(Note::DriftingTimers(invariant.name))
+    let nodes = &state.world.nodes;
+    let needs_drift = scenario.has_drifted(nodes)
+        || (despite_drift || scenario.depends_on_order(nodes))
+            && state.recovers_without_drift(scenario, invariant);
+    needs_drift.then_some(Note::DriftingTimers(invariant.name))
+}
+
+/// Returns a note if the trace of a safety violation breaks the order of a node's timers.
+fn order_note(scenario: &AnyScenario, found: &Found) -> Option<Note> {
+    if scenario.find_invariant(&found.invariant).is_some_and(|it| it.is_liveness()) {
+        return None;
+    }
+    let EarlyTimeout { node, timer, overtaken } = first_out_of_order(scenario, &found.trace)?;
+    Some(Note::TimersOutOfOrder {
+        invariant: found.invariant.clone(),
+        node: scenario.node_name(node),
+        timer: scenario.with_node_names(&simplified_debug(&timer)),
+        overtaken: scenario.with_node_names(&simplified_debug(&overtaken)),
+    })
 }
 
 /// Names the long pause of a failing run, because no step of its trace shows that.
@@ -192,25 +211,9 @@ pub(crate) fn pause_note(
     ))
 }
 
-/// Returns a note if a timing assumption may be the cause of a stall.
-pub(crate) fn stall_note(scenario: &AnyScenario, simulated: &Simulation) -> Option<String> {
-    blocked_timers(scenario)
-        .filter(|_| simulated.failure.as_ref().is_some_and(|failure| failure.stalls))
-}
-
-/// Returns a note if a timing assumption may hide what a timeout does after a permanent crash.
-pub(crate) fn blocked_timers(scenario: &AnyScenario) -> Option<String> {
-    let note = "a message to a node that stays down holds back the timers that wait for it; allow \
-                drops to check those timeouts";
-    let stays_in_flight =
-        matches!(scenario.faults, Faults { crashes: 1.., restarts: 0, drops: 0, .. })
-            && !scenario.ignores_dead_receivers();
-    (stays_in_flight && !scenario.timing_assumptions.is_empty()).then(|| note.to_string())
-}
-
 /// Returns the notes on a pass that apply to both engines.
 pub(crate) fn scenario_notes(scenario: &AnyScenario) -> Vec<String> {
-    let mut notes = Vec::from_iter(blocked_timers(scenario));
+    let mut notes = Vec::new();
     let recovers = scenario.has_invariant(InvariantKind::Recovers)
         || scenario.has_invariant(InvariantKind::Converges);
     if scenario.invariants.iter().any(|invariant| invariant.is_stability()) {

@@ -129,12 +129,6 @@ impl<P: Protocol> Scenario<P> {
         connections.record_backlog(me, &mut node.state, &outlines);
     }
 
-    /// Whether a timing assumption ignores the messages to a node that is down. It stays down, and no
-    /// step could lose them.
-    pub(crate) fn ignores_dead_receivers(&self) -> bool {
-        self.faults.restarts == 0 && self.faults.wipes == 0 && self.has_revised_tcp()
-    }
-
     /// Returns the connections of a scenario that has them.
     pub(crate) fn connections(&self) -> &dyn Connections<P> {
         self.protocol.connections().expect("it has connections")
@@ -255,7 +249,8 @@ impl<P: Protocol> Scenario<P> {
             })
     }
 
-    /// Whether a search fires a timer that is set at `me`, as far as its connections decide that.
+    /// Whether a search fires a timer that is set at `me`, as far as its connections and the order of
+    /// its timers decide that.
     /// `mailbox` yields the sender and the content of each message in flight to `me`.
     pub(crate) fn offers_timer<'m>(
         &self,
@@ -263,6 +258,9 @@ impl<P: Protocol> Scenario<P> {
         timer: &P::Timer,
         mailbox: impl Iterator<Item = (NodeId, &'m P::Message)>,
     ) -> bool {
+        if self.is_out_of_order(state, timer) {
+            return false;
+        }
         self.connection_fault(timer).is_none_or(|(fault, peer)| {
             let is_useful = match fault {
                 ConnectionFault::Accept => self.faults.crashes > 0 && self.can_crash(me),
@@ -281,10 +279,7 @@ impl<P: Protocol> Scenario<P> {
         if !self.has_connections() {
             return Ok(());
         }
-        let despite_loss = self
-            .invariants
-            .iter()
-            .any(|invariant| invariant.recovery_rules().is_some_and(|rules| rules.despite_loss));
+        let despite_loss = self.invariants.iter().any(|invariant| invariant.is_despite_loss());
         let conflicts = [
             (self.links != Links::Fifo, "`links`"),
             (self.faults.drops > 0, "`drops` from the faults"),

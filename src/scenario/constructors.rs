@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::protocol::{Links, Protocol, Transitions};
+use crate::scenario::recovery::OrderUse;
 use crate::scenario::{Clocks, FaultKinds, Faults, Scenario, SimulationConfig};
 
 /// # Creating a scenario
@@ -28,6 +29,8 @@ impl<P: Protocol> Scenario<P> {
             links: Links::Unordered,
             keeps_timer_delays: false,
             has_sampled_scripts: false,
+            timer_order: OrderUse::Observed,
+            stay_down: super::StayDown::ByBudget,
             timers: Vec::new(),
             timing_assumptions: Vec::new(),
             scripts: Vec::new(),

@@ -30,8 +30,9 @@ impl<P: Protocol> World<P> {
         };
         for me in scenario.node_ids() {
             out.choices.chooser = Chooser::Script(choices(me));
-            let node = Node::try_init(&scenario.protocol, me, scenario.initial_clock(me), out)
+            let mut node = Node::try_init(&scenario.protocol, me, scenario.initial_clock(me), out)
                 .map_err(|panicked| (me, panicked))?;
+            scenario.begin_order(&mut node, out);
             on_start(me, &node, out);
             world.nodes.push(Shared::new(node));
             world.enqueue(scenario, me, out);
@@ -147,10 +148,9 @@ impl<P: Protocol> World<P> {
     }
 
     /// Returns whether the timing assumption at index `rule` makes `me` wait for a message in
-    /// flight.
+    /// flight to a node that is up.
     fn awaits_in_flight(&self, scenario: &Scenario<P>, rule: usize, me: NodeId) -> bool {
-        let can_arrive = |to: usize| self.nodes[to].up || !scenario.ignores_dead_receivers();
-        self.mail.iter().enumerate().filter(|(to, _)| can_arrive(*to)).any(|(to, mailbox)| {
+        self.mail.iter().enumerate().filter(|(to, _)| self.nodes[*to].up).any(|(to, mailbox)| {
             mailbox.envelopes().iter().any(|Envelope { from, message }| {
                 let in_flight = InFlightRef { from: *from, to: NodeId::at(to), message };
                 scenario.awaits(rule, me, &in_flight)
@@ -223,7 +223,7 @@ impl<P: Protocol> World<P> {
         if scenario.reads_backlog(&step.act) {
             scenario.record_backlog(me, node, self.mail[index].messages());
         }
-        node.try_handle(&scenario.protocol, me, occurrence, out)?;
+        scenario.handle_at((me, node), occurrence, out)?;
         self.enqueue(scenario, me, out);
         Ok(())
     }

@@ -88,6 +88,7 @@ fn untyped<P: Protocol>(
         names: scenario.names.clone(),
         links: scenario.links,
         keeps_timer_delays: scenario.keeps_timer_delays,
+        timer_order: scenario.timer_order,
         timers: map_vec(&scenario.timers, adapter.timer_rule),
         timing_assumptions: map_vec(&scenario.timing_assumptions, adapter.timing_assumption),
         scripts: map_vec(&scenario.scripts, |script| ClientScript {
@@ -96,6 +97,7 @@ fn untyped<P: Protocol>(
         has_sampled_scripts: scenario.has_sampled_scripts,
         input_guards: map_vec(&scenario.input_guards, adapter.input_guard),
         faults: scenario.faults,
+        stay_down: scenario.stay_down,
         may_crash: scenario.may_crash.clone(),
         lost_only_when_down: scenario.lost_only_when_down,
         clocks: scenario.clocks.clone(),

@@ -4,9 +4,11 @@ mod clients;
 mod confirmed;
 mod converges;
 mod faults;
+mod forms;
 mod prefixes;
 mod samples;
 mod stand_ins;
+mod timer_tables;
 mod timers;
 mod waiting;
 

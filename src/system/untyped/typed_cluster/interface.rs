@@ -21,7 +21,7 @@ use crate::system::untyped::numbered_cluster::{
     AnyRequest, Cluster, ClusterEvent, DynHash, HandlerOutput, Journal, LastChange, RecordLevel,
     StepOutput, StepResult,
 };
-use crate::system::untyped::scenario::{untyped_steps, untyped_world};
+use crate::system::untyped::scenario::untyped_steps;
 use crate::system::untyped::{AnyNode, untyped_nodes};
 use crate::system::untyped::{AnyWatch, AnyWorld, Value};
 use crate::system::{CheckScope, Dispatcher};
@@ -142,7 +142,6 @@ impl<P: Protocol> Cluster for TypedCluster<'_, P> {
         &mut self,
         change: LastChange,
         quiescent: bool,
-        must_converge: bool,
         output: &mut StepOutput,
     ) -> StepResult {
         if self.level == RecordLevel::Watched {
@@ -156,14 +155,14 @@ impl<P: Protocol> Cluster for TypedCluster<'_, P> {
             LastChange::Messages => (None, !self.tracks_mailboxes),
         };
         self.evaluate(
-            CheckScope { quiescent, must_converge, changed, unchanged, observed: true },
+            CheckScope { quiescent, must_converge: false, changed, unchanged, observed: true },
             output,
         )
     }
 
     fn world(&self, in_flight: &[(NodeId, NodeId, u32)]) -> AnyWorld {
         if self.scenario.links == Links::Set && !self.scenario.allows_implicit_loss() {
-            return untyped_world(&self.world);
+            return self.untyped(&self.world);
         }
         let mailboxes = self.scenario.node_ids().map(|_| Arc::default()).collect();
         let mut world = World::<P> { nodes: self.world.nodes.clone(), mail: mailboxes };
@@ -171,7 +170,7 @@ impl<P: Protocol> Cluster for TypedCluster<'_, P> {
             let mailbox = Arc::make_mut(&mut world.mail[to.index()]);
             mailbox.insert(self.scenario.links, from, self.messages.get(slot).clone());
         }
-        untyped_world(&world)
+        self.untyped(&world)
     }
 
     fn node_without_clock(&self, me: NodeId) -> Shared<AnyNode> {

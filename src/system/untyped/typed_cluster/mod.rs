@@ -14,10 +14,12 @@ use crate::protocol::node::Knockout;
 use crate::protocol::{Act, Chooser, ClientId, NodeId, Outbox, Protocol, Span, Step, World};
 use crate::scenario::audit::RunAudit;
 use crate::scenario::invariant::Goal;
+use crate::scenario::recovery::OrderUse;
 use crate::scenario::{MonitorState, Scenario};
 use crate::system::checks::Checks;
 use crate::system::refinement::simulation::RunRefinement;
 use crate::system::search_state::initial_monitors;
+use crate::system::timer_order::TimerOrder;
 use crate::system::untyped::AnyScenario;
 use crate::system::untyped::numbered_cluster::{Cluster, ClusterFactory, Listener, RecordLevel};
 use crate::system::untyped::timer_ids::{TimerIds, TimerLog, TimerUse};
@@ -32,11 +34,22 @@ pub(super) struct TypedClusterFactory<P: Protocol> {
     scenario: Scenario<P>,
     knockout: Option<Knockout>,
     timer_log: Mutex<TimerLog<P::Timer>>,
+    /// Whether its clusters track the order of timers.
+    tracks_order: bool,
 }
 
 impl<P: Protocol> TypedClusterFactory<P> {
-    pub(super) fn new(scenario: Scenario<P>, knockout: Option<Knockout>) -> Self {
-        TypedClusterFactory { scenario, knockout, timer_log: Mutex::new(TimerLog::new()) }
+    pub(super) fn new(
+        original: &Scenario<P>,
+        erased: &AnyScenario,
+        knockout: Option<Knockout>,
+    ) -> Self {
+        TypedClusterFactory {
+            scenario: typed(original, erased),
+            knockout,
+            timer_log: Mutex::new(TimerLog::new()),
+            tracks_order: erased.tracks_order(),
+        }
     }
 }
 
@@ -68,6 +81,8 @@ struct TypedCluster<'a, P: Protocol> {
     messages: Slots<P::Message>,
     /// By node.
     timers: Vec<TimerIds<P::Timer>>,
+    /// By node, or empty if no invariant depends on the order of timers.
+    orders: Vec<TimerOrder<P::Timer>>,
     /// Set if the timers are those of a model.
     timer_log: Option<&'a Mutex<TimerLog<P::Timer>>>,
     /// The last client request.
@@ -104,7 +119,7 @@ struct TypedCluster<'a, P: Protocol> {
 
 impl<'a, P: Protocol> TypedCluster<'a, P> {
     fn new(
-        TypedClusterFactory { scenario, knockout, timer_log }: &'a TypedClusterFactory<P>,
+        TypedClusterFactory { scenario, knockout, timer_log, tracks_order }: &'a TypedClusterFactory<P>,
         (seed, run): (u64, u64),
         only: Option<&'a str>,
         level: RecordLevel,
@@ -135,6 +150,10 @@ impl<'a, P: Protocol> TypedCluster<'a, P> {
             out,
             messages: Slots::new(),
             timers: scenario.node_ids().map(|_| TimerIds::new()).collect(),
+            orders: vec![
+                TimerOrder::new(OrderUse::Observed);
+                if *tracks_order { scenario.nodes } else { 0 }
+            ],
             timer_log: (scenario.has_model_timers() || scenario.profile().is_service)
                 .then_some(timer_log),
             input: None,
