@@ -7,9 +7,9 @@ use crate::protocol::{Act, ClientId, Protocol};
 use crate::scenario::facts::Note;
 use crate::scenario::unreplayable::remedy;
 use crate::scenario::{DETERMINISTIC, InvariantKind, Scenario};
-use crate::shrink::requests::premature_input;
 use crate::system::replay::replay_all;
 use crate::system::untyped::untyped_steps;
+use crate::system::waiting::{Wait, give_ups};
 use crate::util::shape::simplified_debug;
 
 impl<P: Protocol> Counterexample<P> {
@@ -116,14 +116,14 @@ impl<P: Protocol> Counterexample<P> {
         ))
     }
 
-    /// Returns a hint if a simulated client stops waiting for its answer, which no step shows.
+    /// Returns a hint if a client stops waiting for its answer, which no step shows.
     fn gives_up(&self, scenario: &Scenario<P>) -> Option<String> {
-        matches!(self.found_by, FoundBy::Simulate { .. }).then_some(())?;
-        let index = premature_input(&scenario.erased(), &untyped_steps(&self.steps))?;
+        let found = give_ups(&scenario.erased(), &untyped_steps(&self.steps));
+        // A file from `play` or from an earlier release may have a client that does not wait.
+        let first = found.first().filter(|it| it.wait != Wait::Required)?;
         Some(format!(
-            "before step {}, the client gave up its last request, which a fault of the simulated \
-             run may have lost",
-            self.step_number(index + 1)
+            "before step {}, the client gave up its last request, which a fault may have lost",
+            self.step_number(first.step + 1)
         ))
     }
 

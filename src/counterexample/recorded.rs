@@ -29,6 +29,11 @@ impl Recorded {
         Recorded { details: Details::from_saved(failure, needs), ..Recorded::default() }
     }
 
+    /// Whether the file had version 1.
+    pub(super) fn is_migrated(&self) -> bool {
+        self.former_wording.is_some()
+    }
+
     /// Returns the fields of format 2 in their order, without those that have their defaults.
     #[inline]
     pub(super) fn fields(&self) -> impl Iterator<Item = (&'static str, Field<'_>)> {
@@ -39,7 +44,7 @@ impl Recorded {
             (!is_default(&self.check)).then_some(("check", Field::Check(self.check))),
             (!self.input_seeds.is_empty())
                 .then_some(("input_seeds", Field::Seeds(&self.input_seeds))),
-            self.former_wording.map(|_| ("migrated", Field::Flag(true))),
+            self.is_migrated().then_some(("migrated", Field::Flag(true))),
         ];
         fields.into_iter().flatten()
     }

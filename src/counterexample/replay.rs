@@ -29,7 +29,15 @@ impl<P: Protocol> Counterexample<P> {
     }
 
     fn with_recorded_faults<'s>(&self, scenario: &'s Scenario<P>) -> Cow<'s, Scenario<P>> {
-        self.failure(scenario).for_replay(scenario)
+        self.with_recorded_lives(self.failure(scenario).for_replay(scenario))
+    }
+
+    /// Gives sealed machines the entropy and the clocks that they had when the file was saved.
+    fn with_recorded_lives<'s>(&self, mut scenario: Cow<'s, Scenario<P>>) -> Cow<'s, Scenario<P>> {
+        if scenario.forgets_machines != self.recorded.is_migrated() {
+            scenario.to_mut().forgets_machines = self.recorded.is_migrated();
+        }
+        scenario
     }
 
     /// Replays the steps exactly until the invariant is violated, or repeats the run.
@@ -40,7 +48,8 @@ impl<P: Protocol> Counterexample<P> {
     /// Like [`replay`](Self::replay), with untyped steps.
     pub(crate) fn replayed(&self, scenario: &Scenario<P>) -> Replay {
         if let Some(run) = &self.run {
-            return self.replay_run(run, &scenario.erased());
+            return self
+                .replay_run(run, &self.with_recorded_lives(Cow::Borrowed(scenario)).erased());
         }
         let scenario = self.with_recorded_faults(scenario);
         replayed(&scenario.erased(), &untyped_steps(&self.steps), self.target())

@@ -13,7 +13,7 @@ use crate::explore::findings::{
 };
 use crate::explore::{Exploration, Limits, SearchStats, timer_order};
 use crate::observer::Observer;
-use crate::protocol::{Chooser, Protocol, Step};
+use crate::protocol::{Chooser, ClientId, Protocol, Step};
 use crate::recovery::{Origin, OriginVisitor};
 use crate::scenario::{Bound, DETERMINISTIC, Scenario, Violation};
 use crate::system::untyped::{AnyNode, AnyOutbox, AnyProtocol, AnyScenario, AnyStep, typed_steps};
@@ -198,10 +198,11 @@ impl<'a> Search<'a> for ReferenceSearch<'a> {
 
     fn unaccepted(&self) -> Unaccepted {
         let mut unaccepted = Unaccepted::all(self.scenario);
-        for (client, &count) in
-            self.states.iter().flat_map(|state| state.budget_usage.scripts.iter().enumerate())
-        {
-            unaccepted.accept(self.scenario, client, count.into());
+        for state in self.states.iter() {
+            for (client, &count) in state.budget_usage.scripts.iter().enumerate() {
+                let waits = state.waiting.contains(ClientId(client as u8));
+                unaccepted.observe(self.scenario, client, count, waits);
+            }
         }
         unaccepted
     }

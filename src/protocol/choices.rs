@@ -6,6 +6,7 @@ use rand_chacha::ChaCha8Rng;
 
 use crate::protocol::Span;
 use crate::protocol::activity::Activity;
+use crate::protocol::adapters::lives::ClusterLives;
 use crate::protocol::pacing::Pacing;
 use crate::util::random::{below, mix};
 
@@ -55,6 +56,10 @@ pub struct Choices {
     pub(crate) fault: Option<Range<usize>>,
     /// The seeds of the sealed machines that the handler has created.
     seeds: Vec<u64>,
+    /// The sealed machines of earlier handlers.
+    pub(crate) lives: ClusterLives,
+    /// Whether a node knows only the machines in its state, as when a file of version 1 was saved.
+    pub(crate) forgets_machines: bool,
 }
 
 impl Default for Choices {
@@ -80,6 +85,8 @@ impl Choices {
             pacing: None,
             fault: None,
             seeds: Vec::new(),
+            lives: ClusterLives::default(),
+            forgets_machines: false,
         }
     }
 

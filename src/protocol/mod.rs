@@ -228,14 +228,14 @@ pub trait Protocol: Data {
         None
     }
 
-    /// Makes simulated clients wait for each answer and never retry. Use it if the protocol would
+    /// Makes clients wait for each answer and never retry. Use it if the protocol would
     /// execute a repeated request twice. Returns a function that gives the client and the request
     /// number (from 0) that an event answers: `Some(|done| Some((done.client, done.number)))`.
     ///
     /// This replaces [`SimulationConfig::answered`](crate::simulate::SimulationConfig::answered()),
-    /// and scripts are sent only once. After faults stop, a client gives up a request that
-    /// a fault [may have lost](crate::simulate#clients-after-faults-stop). In exploration, only
-    /// [`accepts`](Protocol::accepts) and input guards make a client wait.
+    /// and scripts are sent only once. A client gives up a request only after a fault that
+    /// [can have lost it](crate::explore#waiting-clients). If waiting keeps every run from finishing a
+    /// script, the check is vacuous.
     fn awaited_answers(&self) -> Option<Answered<Self>> {
         None
     }

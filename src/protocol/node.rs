@@ -11,7 +11,8 @@ use std::sync::Once;
 
 use splitbrain_invariants::interrupt;
 
-use crate::protocol::adapters::incarnation::Starting;
+use crate::protocol::adapters::incarnation::{self, Starting};
+use crate::protocol::adapters::lives::Lives;
 use crate::protocol::adapters::usage::Usage;
 use crate::protocol::connections::Outage;
 use crate::protocol::hidden_panics::{self, Outcome};
@@ -99,10 +100,15 @@ impl<P: Protocol> Node<P> {
         out: &mut Outbox<P>,
     ) -> Node<P> {
         out.reset(me, clock);
-        let _starting = Starting::first();
+        let first = Starting::first();
+        if first.is_some() {
+            out.choices.lives.set(me, Lives::NONE);
+            Lives::NONE.resume();
+        }
         let call = Call::begin(protocol, (me, me), Cause::Start, &());
         let state = in_user_code(|| protocol.start(out));
         call.end(&state);
+        out.choices.lives.leave(me);
         let mut node = Node { state, timers: Vec::new(), up: true, clock };
         node.set_timers(out);
         node
@@ -233,7 +239,13 @@ impl<P: Protocol> Node<P> {
         handler: impl FnOnce(&mut Node<P>, &mut Outbox<P>),
     ) {
         out.reset(me, self.clock);
+        if incarnation::is_used() {
+            out.choices.lives.enter(me);
+        }
         handler(self, out);
+        if incarnation::is_used() {
+            out.choices.lives.leave(me);
+        }
         if !out.timers.is_empty() {
             self.set_timers(out);
         }

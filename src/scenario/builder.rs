@@ -1,6 +1,7 @@
 //! The builder methods of a scenario, in the groups that its documentation shows.
 
 use crate::protocol::{InFlightRef, Links, Node, NodeId, Nodes, Protocol, Step, World};
+use crate::scenario::clients::MAX_CLIENTS;
 use crate::scenario::invariant::Goal;
 use crate::scenario::text::intern;
 use crate::scenario::{
@@ -122,7 +123,12 @@ impl<P: Protocol> Scenario<P> {
     /// last one, unless [`SimulationConfig::repeats`] is set to `false`.
     ///
     /// For an example, see the [cheat sheet](crate::guide::cheat_sheet).
+    ///
+    /// # Panics
+    /// If the scenario already has 255 clients.
     pub fn client(mut self, inputs: impl IntoIterator<Item = (To, P::Input)>) -> Self {
+        assert!(self.scripts.len() < MAX_CLIENTS, "a scenario has at most {MAX_CLIENTS} clients");
+
         // A loop, for the reason that `lists::each` gives.
         let mut script = ClientScript { inputs: Vec::new() };
         for input in inputs {

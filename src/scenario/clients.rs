@@ -6,6 +6,8 @@ use crate::scenario::sampled_inputs::SEARCH_STREAMS;
 use crate::scenario::{Goal, Scenario, SimulationConfig, To};
 use crate::util::lists::{distinct, map_vec};
 
+/// The most clients of a scenario, so that their number fits in a `u8`.
+pub(crate) const MAX_CLIENTS: usize = u8::MAX as usize;
 /// How many inputs of a strategy stand for all that a client may send.
 const EXAMPLES: u32 = 4;
 

@@ -29,6 +29,7 @@ impl<P: Protocol> Scenario<P> {
             links: Links::Unordered,
             keeps_timer_delays: false,
             timer_order: OrderUse::Observed,
+            forgets_machines: false,
             timers: Vec::new(),
             timing_assumptions: Vec::new(),
             scripts: Vec::new(),

@@ -359,7 +359,7 @@ pub enum Note {
     DebugKey,
     /// In a search, a sealed machine has read a clock that its adapter never advanced.
     StoppedClock,
-    /// In a search, a sealed machine may have had the entropy and the clock of an earlier one.
+    /// In a file of an earlier release, a sealed machine may have had the entropy and the clock of an earlier one.
     SharedEntropy,
     /// This many states of a Stateright model have the hash of another, so Stateright would merge them.
     #[non_exhaustive]
@@ -470,9 +470,9 @@ impl fmt::Display for Note {
                 "a machine reads its clock, which never advanced in the search (Sealed::advance)",
             ),
             Note::SharedEntropy => f.write_str(
-                "a machine that a later handler creates, or a restart after the state has dropped \
-                 all machines, gets the entropy and the clock of the node's first one; keep a \
-                 machine in the state, and call Sealed::renew",
+                "an earlier release saved this file, so a machine that a later handler creates, or a \
+                 restart after the state has dropped all machines, gets the entropy and the clock of \
+                 the node's first one; if the failure needs that, remove the file",
             ),
             Note::EqualHashes { states } => write!(
                 f,

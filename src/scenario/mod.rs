@@ -132,6 +132,8 @@ pub struct Scenario<P: Protocol> {
     pub(crate) keeps_timer_delays: bool,
     /// Only the copies that searches make have another value than the default.
     pub(crate) timer_order: OrderUse,
+    /// Set for a file of version 1, whose nodes knew only the sealed machines in their states.
+    pub(crate) forgets_machines: bool,
     /// Bounds on timeouts in exploration. A timer without a rule fires any number of times.
     pub timers: Vec<TimerRule<P>>,
     /// Timing assumptions; see [`Scenario::timers_wait_for`].
@@ -384,6 +386,7 @@ impl<P: Protocol> Scenario<P> {
         out.keeps_delays =
             self.keeps_timer_delays || self.invariants.iter().any(Invariant::is_liveness);
         out.tracks_order = self.tracks_order();
+        out.choices.forgets_machines = self.forgets_machines;
         self.constrain(&mut out);
         out
     }
@@ -430,6 +433,7 @@ impl<P: Protocol> Scenario<P> {
         self.check_connections()?;
         self.check_cuts()?;
         self.check_node_ids()?;
+        self.check_client_count()?;
         self.check_clocks()?;
         self.check_stability()?;
         self.check_initial_states()?;

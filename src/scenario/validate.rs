@@ -2,6 +2,7 @@
 
 use crate::protocol::node::{catch_without_poll, in_user_code};
 use crate::protocol::{Links, NodeId, Protocol, Span};
+use crate::scenario::clients::MAX_CLIENTS;
 use crate::scenario::{InvariantKind, Scenario};
 use crate::util::lists::SharedSort;
 
@@ -17,6 +18,19 @@ impl<P: Protocol> Scenario<P> {
         }
         if let Some(node) = self.may_crash.iter().flatten().find(|node| out_of_range(node)) {
             return Err(format!("`may_crash` names {node}, but the cluster ends at {last}"));
+        }
+        Ok(())
+    }
+
+    pub(super) fn check_client_count(&self) -> Result<(), String> {
+        let Some(inputs) = self.random_inputs() else { return Ok(()) };
+        let (scripted, random) = (self.scripts.len(), usize::from(inputs.clients));
+        // The scripts of a search may stand in for the strategy.
+        if scripted + random > MAX_CLIENTS && self.scripts_from_strategy().is_none() {
+            return Err(format!(
+                "a scenario has at most {MAX_CLIENTS} clients, but this one has {scripted} with \
+                 scripts and {random} with random inputs: lower RandomInputs::clients"
+            ));
         }
         Ok(())
     }

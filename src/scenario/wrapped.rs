@@ -41,6 +41,7 @@ impl<P: Protocol> Scenario<P> {
             links: self.links,
             keeps_timer_delays: self.keeps_timer_delays,
             timer_order: self.timer_order,
+            forgets_machines: self.forgets_machines,
             timers: map_vec(&self.timers, TimerRule::lifted),
             timing_assumptions: map_vec(&self.timing_assumptions, |it| it.lifted(inner_message)),
             scripts: map_vec(&self.scripts, |script| ClientScript {

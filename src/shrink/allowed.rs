@@ -11,6 +11,7 @@ use crate::shrink::trace::Source;
 use crate::system::replay::{down_after, is_within_bounds, replay_all, step_in_place};
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
+use crate::system::waiting::{Wait, ignored_wait};
 
 /// The rules that the original trace obeys, and that every shorter one must obey too.
 #[derive(Clone, Copy, Default)]
@@ -27,8 +28,10 @@ pub(super) struct Allowed {
     pub(super) max_down: Option<usize>,
     /// The kinds of fault that it may have besides those of the budget.
     pub(super) faults: ExtraFaults,
-    /// Its clients skip no request, and wait for their answers if they must.
+    /// Its clients skip no request.
     pub(super) requests: Option<Requests>,
+    /// The strongest demand to wait for an answer that its clients ignore.
+    ignored_wait: Option<Wait>,
 }
 
 impl Allowed {
@@ -44,10 +47,11 @@ impl Allowed {
             return Allowed::default();
         }
         let max_down = max_down(scenario, trace, violation);
+        let ignored_wait = Some(ignored_wait(scenario, trace));
         let origin = match source {
             Source::Run(origin) => Some(origin),
             Source::Search => None,
-            Source::Other => return Allowed { max_down, ..Allowed::default() },
+            Source::Other => return Allowed { max_down, ignored_wait, ..Allowed::default() },
         };
         let constrained = is_constrained(scenario, trace, violation);
         if origin.is_none() && is_within_bounds(scenario, trace) {
@@ -61,6 +65,7 @@ impl Allowed {
             awaits_handshakes: awaits_handshakes(scenario, trace),
             available: is_available(scenario, trace),
             requests,
+            ignored_wait,
             ..Allowed::default()
         }
     }
@@ -73,6 +78,7 @@ impl Allowed {
         violation: &Violation,
     ) -> bool {
         self.requests.is_none_or(|requests| requests.are_in_order(scenario, trace))
+            && self.ignored_wait.is_none_or(|max| ignored_wait(scenario, trace) <= max)
             && self.faults.first_forbidden(scenario, trace).is_none()
             && (!self.available || is_available(scenario, trace))
             && (!self.awaits_handshakes || awaits_handshakes(scenario, trace))

@@ -14,6 +14,7 @@ use crate::system::replay::{
 };
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
+use crate::system::waiting::{Wait, give_ups};
 use crate::system::{LastStep, SearchState, Start};
 use crate::util::random::{Purpose, below, stream};
 
@@ -77,6 +78,7 @@ pub(crate) fn contains(scenario: &AnyScenario, trace: &[AnyStep]) -> bool {
         && scenario.depth.is_none_or(|depth| steps.len() <= depth as usize)
         && steps.iter().all(&mut affordable)
         && stays_within_constraint(scenario, trace)
+        && give_ups(scenario, trace).iter().all(|it| it.wait != Wait::UntilTimeout)
 }
 
 /// Returns whether the trace may depend on a [sample](crate::Outbox::sample) other than the first
@@ -206,11 +208,12 @@ fn is_within_budget(scenario: &AnyScenario, state: &SearchState, step: &AnyStep)
         return state.check_budget(scenario, step).is_ok();
     };
     let sent = state.budget_usage.scripts[usize::from(client.0)];
-    scenario.next_input(*client, sent).is_some_and(|(_, next)| next == input)
+    !state.waiting.contains(*client)
+        && scenario.next_input(*client, sent).is_some_and(|(_, next)| next == input)
 }
 
 /// Samples `runs` walks that follow the trace as well as they can, with random steps in between and
-/// after it. Returns the first that violates the invariant and `counts`, with its steps.
+/// after it. Returns the first that violates the invariant, with its steps.
 ///
 /// # Errors
 /// A walk reached a state of which it is not known whether the system recovers.
@@ -219,7 +222,6 @@ pub(crate) fn walk_near(
     steps: &[AnyStep],
     invariant: &str,
     runs: u64,
-    counts: &dyn Fn(&[AnyStep]) -> bool,
 ) -> Result<Option<(Vec<AnyStep>, Violation)>, Undecided> {
     let start = Start::of_trace(scenario, steps);
     if let Some(found) = start.state.sample_failure(scenario, Some(invariant))? {
@@ -262,9 +264,9 @@ pub(crate) fn walk_near(
                 };
             taken.push(step);
             match found {
-                Some(found) if counts(&taken) => return Ok(Some((taken, found))),
+                Some(found) => return Ok(Some((taken, found))),
                 None if state.panicked.is_none() => {}
-                Some(_) | None => break,
+                None => break,
             }
         }
     }

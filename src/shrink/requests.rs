@@ -1,6 +1,6 @@
 //! The order in which simulated clients send their requests.
 //!
-//! A client follows its [`ClientRule`], and never skips a request. Removing
+//! A client follows its [`ClientRule`](crate::scenario::clients::ClientRule), and never skips a request. Removing
 //! steps leaves gaps. They are closed by sending earlier requests instead or in addition, or by
 //! removing the rest of a round of the script.
 
@@ -8,11 +8,7 @@ use std::collections::BTreeMap;
 
 use crate::protocol::ClientId;
 use crate::scenario::To;
-use crate::scenario::clients::ClientRule;
 use crate::shrink::lenient::common_affix_len;
-use crate::system::Start;
-use crate::system::replay::{step_in_place, without_monitors};
-use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep, Value};
 
 /// The most requests that are added to close one gap.
@@ -23,8 +19,6 @@ const MAX_GAP: u32 = 200;
 pub(super) struct Requests {
     /// Whether a client starts its script again after the last input.
     pub(super) repeats: bool,
-    /// How often clients that [wait](ClientRule::Waits) have given up in the original trace.
-    give_ups: usize,
     /// Whether they come from a strategy.
     pub(super) are_random: bool,
     /// The most that each client takes from it.
@@ -47,7 +41,6 @@ impl Requests {
     pub(super) fn of(scenario: &AnyScenario, trace: &[AnyStep], repeats: bool) -> Option<Requests> {
         let requests = Requests {
             repeats,
-            give_ups: give_ups(scenario, trace).len(),
             are_random: scenario.has_random_inputs(),
             max_random: max_random(scenario, trace),
         };
@@ -70,12 +63,10 @@ impl Requests {
         }
     }
 
-    /// Returns whether each input of a trace is its client's next request or a retry, and clients
-    /// wait for their answers as they did in the original.
+    /// Returns whether each input of a trace is its client's next request or a retry.
     pub(super) fn are_in_order(self, scenario: &AnyScenario, trace: &[AnyStep]) -> bool {
         let mut clients = Clients::new(self, scenario);
         trace.iter().all(|step| clients.take(step))
-            && give_ups(scenario, trace).len() <= self.give_ups
     }
 
     /// Returns the steps with their gaps closed. They may no longer be enabled, or fail.
@@ -119,40 +110,6 @@ impl Requests {
         }
         Some(steps)
     }
-}
-
-/// Returns the index of an input whose client should still wait for an answer.
-pub(crate) fn premature_input(scenario: &AnyScenario, trace: &[AnyStep]) -> Option<usize> {
-    give_ups(scenario, trace).first().copied()
-}
-
-/// Returns the indices of the inputs that a [waiting](ClientRule::Waits) client sends before its last one is answered.
-fn give_ups(scenario: &AnyScenario, trace: &[AnyStep]) -> Vec<usize> {
-    if scenario.client_rule() != ClientRule::Waits {
-        return Vec::new();
-    }
-    let scenario = &without_monitors(scenario);
-    let (mut state, mut out) = (Start::of_trace(scenario, trace).state, scenario.outbox());
-    let mut sent: BTreeMap<ClientId, u32> = BTreeMap::new();
-    let mut awaited = BTreeMap::new();
-    let mut indices = Vec::new();
-
-    for (index, step) in trace.iter().enumerate().skip(initial_step_count(trace)) {
-        if let AnyAct::Input { client, .. } = step.act {
-            let number = sent.entry(client).or_default();
-            if awaited.insert(client, *number).is_some() {
-                indices.push(index);
-            }
-            *number += 1;
-        }
-        if step_in_place(scenario, &mut state, step, &mut out).is_err() {
-            break;
-        }
-        for answer in out.events.iter().filter_map(|event| scenario.protocol.answered_by(event)) {
-            awaited.retain(|client, number| (*client, *number) != answer);
-        }
-    }
-    indices
 }
 
 /// How far the clients are in their requests, during a replay.

@@ -189,6 +189,7 @@ impl<'a> Continuation<'a> {
             marks: Vec::new(),
             recording: Recording::default(),
         };
+        run.out.choices.forgets_machines = scenario.forgets_machines;
         for me in ids() {
             run.begin_outages(me);
             let node = run.nodes[me.index()].clone();

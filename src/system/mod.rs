@@ -3,6 +3,7 @@
 //! - `apply` defines what a step does to nodes and messages. `search_state` adds budget usage and
 //!   monitors, giving the state that exploration compares. `starts` lists the initial states.
 //! - `disabled` says why a step cannot happen.
+//! - `waiting` decides when a client that awaits its answers may send its next request.
 //! - `monitors` passes steps to monitors and goals, and `checks` evaluates invariants.
 //! - `timer_order` tracks which timers of a node are due before which.
 //! - `convergence` checks convergence on one fault-free run.
@@ -40,6 +41,7 @@ pub(crate) mod starts;
 pub(crate) mod timer_order;
 pub(crate) mod untested;
 pub(crate) mod untyped;
+pub(crate) mod waiting;
 
 pub(crate) use behaviour::LivenessViolation;
 pub(crate) use handler_result::Answer;

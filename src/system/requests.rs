@@ -7,20 +7,50 @@ use crate::system::search_state::initial_monitors;
 use crate::system::untyped::{AnyProtocol, AnyScenario, AnyStep, Value};
 use crate::system::{Dispatcher, Observations, SearchState};
 
-/// By client: the number of requests at the end of its script that no run has accepted. It may leave
-/// out clients that have none.
+/// The requests at the end of each script that no run has sent. A list may leave out clients that have none.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub(crate) struct Unaccepted(pub(crate) Vec<usize>);
+pub(crate) struct Unaccepted {
+    /// By client: the number that no run has accepted.
+    pub(crate) left: Vec<usize>,
+    /// By client: the number that no run has let it send, because it was still waiting for an answer.
+    pub(crate) withheld: Vec<usize>,
+}
 
 impl Unaccepted {
     /// Returns all scripted requests.
     pub(crate) fn all(scenario: &AnyScenario) -> Unaccepted {
-        Unaccepted(scenario.scripts.iter().map(|script| script.inputs.len()).collect())
+        let left = Vec::from_iter(scenario.scripts.iter().map(|script| script.inputs.len()));
+        let withheld = match scenario.has_waiting_scripts() {
+            true => left.iter().map(|count| count.saturating_sub(1)).collect(),
+            false => Vec::new(),
+        };
+        Unaccepted { left, withheld }
+    }
+
+    /// Records a state of a search in which a client has sent `count` requests, and `waits` or not.
+    pub(crate) fn observe(
+        &mut self,
+        scenario: &AnyScenario,
+        client: usize,
+        count: u16,
+        waits: bool,
+    ) {
+        self.accept(scenario, client, count.into());
+        if !waits {
+            self.release(scenario, client, count.into());
+        }
+    }
+
+    /// Records that a client no longer waits for any of its first `count` requests.
+    pub(crate) fn release(&mut self, scenario: &AnyScenario, client: usize, count: usize) {
+        if let Some(left) = self.withheld.get_mut(client) {
+            *left = scenario.scripts[client].inputs.len().saturating_sub(count + 1).min(*left);
+        }
     }
 
     /// Removes the first `count` requests of a client's script.
     pub(crate) fn accept(&mut self, scenario: &AnyScenario, client: usize, count: usize) {
-        if let Some(left) = self.0.get_mut(client) {
+        if let Some(left) = self.left.get_mut(client) {
             *left = scenario.scripts[client].inputs.len().saturating_sub(count).min(*left);
         }
     }
@@ -29,7 +59,9 @@ impl Unaccepted {
     /// any one client.
     pub(crate) fn of_simulation(scenario: &AnyScenario) -> Unaccepted {
         match scenario.random_inputs() {
-            Some(inputs) => Unaccepted(vec![expected_requests(&inputs)]),
+            Some(inputs) => {
+                Unaccepted { left: vec![expected_requests(&inputs)], withheld: Vec::new() }
+            }
             None if scenario.simulation.generates_requests() => Unaccepted::default(),
             None => Unaccepted::all(scenario),
         }
@@ -37,7 +69,7 @@ impl Unaccepted {
 
     /// Records that a client of a strategy has had `count` requests accepted.
     pub(crate) fn accept_random(&mut self, inputs: &RandomInputs<Value>, count: usize) {
-        if let Some(left) = self.0.first_mut() {
+        if let Some(left) = self.left.first_mut() {
             *left = expected_requests(inputs).saturating_sub(count).min(*left);
         }
     }
@@ -49,7 +81,7 @@ impl Unaccepted {
         only: Option<&str>,
     ) -> Vec<String> {
         let Some(inputs) = scenario.random_inputs() else { return self.unreached(scenario, only) };
-        let left = self.0.first().copied().unwrap_or(0);
+        let left = self.left.first().copied().unwrap_or(0);
         if left == expected_requests(&inputs) {
             return vec!["a random input that a node accepts".to_string()];
         }
@@ -65,8 +97,10 @@ impl Unaccepted {
 
     /// Removes the requests that other runs have accepted.
     pub(crate) fn intersect(&mut self, other: &Unaccepted) {
-        self.0.truncate(other.0.len());
-        self.0.iter_mut().zip(&other.0).for_each(|(own, other)| *own = *other.min(own));
+        for (own, other) in [(&mut self.left, &other.left), (&mut self.withheld, &other.withheld)] {
+            own.truncate(other.len());
+            own.iter_mut().zip(other).for_each(|(own, other)| *own = *other.min(own));
+        }
     }
 
     /// Returns each client with the two parts of its script, unless all of it was accepted.
@@ -74,7 +108,7 @@ impl Unaccepted {
         &self,
         scenario: &'s AnyScenario,
     ) -> impl Iterator<Item = (ClientId, (Requests<'s>, Requests<'s>))> {
-        let scripts = scenario.scripts.iter().zip(&self.0).enumerate();
+        let scripts = scenario.scripts.iter().zip(&self.left).enumerate();
         scripts.filter(|(_, (_, left))| **left > 0).map(|(client, (script, left))| {
             (
                 ClientId(client as u8),
@@ -93,11 +127,16 @@ impl Unaccepted {
         self.scripts(scenario).map(note).collect()
     }
 
-    /// Describes the requests that leave `responds` untested. Each would open an obligation, at a
-    /// node that has accepted an earlier request of its client, and so may be stuck.
+    /// Describes the requests that a client never sends because it waits, and those that leave `responds`
+    /// untested. Each of the latter would open an obligation, at a node that has accepted an earlier request
+    /// of its client, and so may be stuck.
     pub(crate) fn unreached(&self, scenario: &AnyScenario, only: Option<&str>) -> Vec<String> {
         let mut unreached = Vec::new();
         for (client, (accepted, rest)) in self.scripts(scenario) {
+            if self.withheld.get(usize::from(client.0)) == Some(&rest.len()) {
+                unreached.push(describe_withheld(client, accepted.len(), &rest[0].1));
+                continue;
+            }
             unreached.extend((accepted.len() + 1..).zip(rest).find_map(|(number, (to, input))| {
                 let mut nodes = scenario.node_ids().filter(|node| {
                     to.admits(*node) && accepted.iter().any(|(to, _)| to.admits(*node))
@@ -121,6 +160,16 @@ impl Unaccepted {
 
 type Requests<'s> = &'s [(To, Value)];
 type AnyInvariant = Invariant<AnyProtocol>;
+
+/// Describes the `input` that follows the first `sent` requests of a waiting client.
+fn describe_withheld(client: ClientId, sent: usize, input: &Value) -> String {
+    format!(
+        "request {} of {client} (`{input:?}`): the client waits for the answer to its last one, but \
+         in no run did `Protocol::awaited_answers` return `({client}, {})`",
+        sent + 1,
+        sent - 1
+    )
+}
 
 /// The second request of a client shows that the first has not left its node stuck.
 fn expected_requests(inputs: &RandomInputs<Value>) -> usize {

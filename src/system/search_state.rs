@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use crate::protocol::adapters::lives::ClusterLives;
 use crate::protocol::node::try_user_code;
 use crate::protocol::{
     Act, Chooser, ClientId, Envelope, Links, Node, NodeId, Outbox, Panic, Panicked, Protocol, Step,
@@ -17,6 +18,7 @@ use crate::system::checks::{check_invariant, violated_before_panic};
 use crate::system::refinement::{observe_action, typed_action};
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::AnyProtocol;
+use crate::system::waiting::{RequestEffect, WaitingClients};
 use crate::system::{Dispatcher, MappedStates, Observations, Start};
 
 /// A state of the explored graph: nodes and messages in flight, budget usage, and monitors.
@@ -32,6 +34,10 @@ pub struct SearchState<P: Protocol = AnyProtocol> {
     pub panicked: Option<(NodeId, Panicked)>,
     /// Set if it was the predicate of this goal.
     pub(crate) panicked_goal: Option<Box<str>>,
+    /// The clients that await an answer.
+    pub(crate) waiting: WaitingClients,
+    /// The sealed machines that typed nodes have had. A type-erased node has its own record.
+    pub(crate) lives: ClusterLives,
 }
 
 /// What a check needs to know of the step that has led to a state.
@@ -146,6 +152,7 @@ impl<P: Protocol> SearchState<P> {
             let client = ClientId(client as u8);
             if let Some((to, input)) = scenario.next_input(client, *sent)
                 && to.admits(me)
+                && !self.waiting.contains(client)
                 && scenario.guards_allow(&self.world, me, input)
                 && node.accepts(&scenario.protocol, me, input)
             {
@@ -198,14 +205,19 @@ impl<P: Protocol> SearchState<P> {
         out.choices.chooser = Chooser::Script(step.choices.clone());
         let mut observations = Observations::default();
         let before = scenario.maps_states().then(|| self.mapped(scenario));
+        out.choices.lives = std::mem::take(&mut self.lives);
         if let Err(panic) = self.world.apply(scenario, step, out) {
             self.set_panic(Some((step.node, &panic)));
             observations.panicked = Some(panic);
             return observations;
         }
+        self.lives = std::mem::take(&mut out.choices.lives);
         observations.has_sampled = out.choices.has_sampled;
         if let Ok(Some(usage)) = self.budget_usage.after(scenario, step) {
             self.budget_usage = Arc::new(usage);
+        }
+        if let Some(effect) = RequestEffect::in_search(scenario, step, out) {
+            self.waiting = self.waiting.after(scenario, &self.budget_usage, &effect);
         }
         let node = &self.world.nodes[step.node.index()];
         if is_observable(step, out) {
@@ -234,13 +246,21 @@ impl<P: Protocol> SearchState<P> {
         observations
     }
 
-    /// Creates a state in which nothing has panicked.
+    /// Creates a state in which nothing has panicked, and no client waits.
     pub(crate) fn of(
         world: World<P>,
         budget_usage: Arc<BudgetUsage>,
         watches: Arc<Vec<MonitorState<P>>>,
     ) -> Self {
-        SearchState { world, budget_usage, watches, panicked: None, panicked_goal: None }
+        SearchState {
+            world,
+            budget_usage,
+            watches,
+            panicked: None,
+            panicked_goal: None,
+            waiting: WaitingClients::default(),
+            lives: ClusterLives::default(),
+        }
     }
 
     /// Records a panic at a node. Its site is no part of a state.

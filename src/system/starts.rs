@@ -250,6 +250,7 @@ impl<P: Protocol> Start<P> {
         observations.has_sampled = out.choices.has_sampled;
         let usage = BudgetUsage::new(scenario).into();
         let mut state = SearchState::of(world, usage, monitors.into());
+        state.lives = std::mem::take(&mut out.choices.lives);
         state.set_panic(observations.panicked.as_ref().map(|panic| (node, panic)));
         (Start { steps, state, observations, in_constraint: true, twins: Vec::new() }, next)
     }

@@ -16,7 +16,7 @@ use crate::scenario::failure::needs::CheckBudget;
 use crate::scenario::verdict::{Evidence, Verdict};
 use crate::scenario::{DETERMINISTIC, Scenario};
 use crate::system::replay::exceeded_bounds;
-use crate::system::untyped::{AnyAct, AnyScenario};
+use crate::system::untyped::AnyScenario;
 use crate::testing::engines::{from_exploration, from_simulation, use_this_machine};
 use crate::testing::error::TestError;
 use crate::testing::outcome::{Details, FinishedFinding, Outcome, Source};
@@ -383,7 +383,7 @@ fn run_check(
 fn add_notes(finding: &mut FinishedFinding, options: &CheckOptions, request: &CheckRequest) {
     let Details { facts, caveats, .. } = &mut finding.details;
     if let Some((shrunk, file)) = &finding.counterexample {
-        explain_why_other_engine_missed(shrunk, file, facts);
+        explain_why_search_missed(shrunk, file, facts);
         facts.notes.extend(seed_note(options, request, file));
     }
     facts.notes.extend(options.environment_note(request));
@@ -421,21 +421,12 @@ fn seed_note(
     (derived != request.seed).then_some(Note::Other(note))
 }
 
-/// Records why the other engine could not have found a counterexample, if that is so.
-fn explain_why_other_engine_missed(
-    scenario: &AnyScenario,
-    file: &Counterexample,
-    facts: &mut Facts,
-) {
-    let is_stalled_run = file.run.is_some();
+/// Records why a search could not have found a counterexample, if that is so.
+fn explain_why_search_missed(scenario: &AnyScenario, file: &Counterexample, facts: &mut Facts) {
     if file.found_by == FoundBy::Explore {
-        let inputs = file.steps.iter().filter(|step| matches!(step.act, AnyAct::Input { .. }));
-        if inputs.count() > 1 && scenario.waits_without_retries() {
-            let note = "in a search, a client may send its next input before it has an answer; \
-                        Protocol::accepts or Scenario::input_guard makes it wait";
-            facts.notes.push(Note::Other(note.to_string()));
-        }
-    } else if is_stalled_run {
+        return;
+    }
+    if file.run.is_some() {
         let note = "a simulated run may have more faults than the bounds allow a search";
         facts.notes.push(Note::Other(note.to_string()));
     } else {

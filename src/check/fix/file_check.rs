@@ -16,12 +16,12 @@ use crate::scenario::facts::{Note, StopReason};
 use crate::scenario::verdict::Omission;
 use crate::shrink::FixStatus;
 use crate::shrink::fix_status::{has_cause, walk_near};
-use crate::shrink::requests::premature_input;
 use crate::simulate::Rerun;
 use crate::system::Replay;
 use crate::system::replay::ReplayDivergence;
 use crate::system::untested::key_caveats;
-use crate::system::untyped::{AnyScenario, AnyStep};
+use crate::system::untyped::AnyScenario;
+use crate::system::waiting::{Wait, give_ups};
 use crate::util::words::pluralize;
 
 struct FileCheck<'a> {
@@ -75,7 +75,7 @@ pub(super) fn check_file(
     judgement
 }
 
-/// Replays a file. A failure of a simulation counts only if a simulation could still have it.
+/// Replays a file. A failure counts only if its engine could still have it.
 #[inline]
 fn replay_repair(file: &Counterexample, restored: &AnyScenario) -> Replay {
     let replay = file.replayed(restored);
@@ -85,8 +85,10 @@ fn replay_repair(file: &Counterexample, restored: &AnyScenario) -> Replay {
         return if is_repaired { Replay::RanToEnd } else { replay };
     }
 
-    match premature_input(restored, &file.steps) {
-        Some(at) if at < steps && is_simulated(file) => {
+    let allowed = if is_simulated(file) { Wait::UntilTimeout } else { Wait::Over };
+    let premature = give_ups(restored, &file.steps).into_iter().find(|it| it.wait > allowed);
+    match premature.map(|it| it.step) {
+        Some(at) if at < steps => {
             let (step, why) =
                 (file.steps[at].clone(), "its client waits for an answer".to_string());
             Replay::WentAnotherWay(Box::new(ReplayDivergence {
@@ -308,9 +310,7 @@ impl FileCheck<'_> {
     #[inline]
     fn walk(&mut self, Near { bounded, restored }: &Near, walks: u64) {
         let file @ Counterexample { steps, invariant, .. } = self.file;
-        let counts =
-            |steps: &[AnyStep]| !is_simulated(file) || premature_input(restored, steps).is_none();
-        match self.within_limits(|| walk_near(bounded, steps, invariant, walks, &counts)) {
+        match self.within_limits(|| walk_near(bounded, steps, invariant, walks)) {
             Some(Ok(None)) => self.progress.sampled += walks,
             Some(Ok(Some((steps, failure)))) => {
                 self.confirm(Counterexample { steps, ..file.with_failure(&failure) }, restored);
@@ -346,11 +346,6 @@ impl FileCheck<'_> {
     /// Records a failure if it happens in `scenario`, and an omission if not.
     #[inline]
     fn confirm(&mut self, failure: Counterexample, scenario: &AnyScenario) {
-        if is_simulated(self.file) && premature_input(scenario, &failure.steps).is_some() {
-            let why = "in a search, clients do not wait for their answers".to_string();
-            return self.lack_proof(why, ProofAdvice::default());
-        }
-
         let violation = failure.failure(scenario);
         match finish_again(failure, self.file, scenario, self.observer) {
             Ok(found) => self.result.add_failure(found.violation(), Some(found), self.file),

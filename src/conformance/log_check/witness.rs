@@ -181,13 +181,11 @@ impl<'a> Replayer<'a> {
             strict,
             relaxed,
             holding: holding.collect(),
-            current: SearchState {
-                world: World { nodes: Vec::new(), mail: mailboxes },
-                budget_usage: BudgetUsage::new(relaxed).into(),
-                watches: initial_monitors(relaxed).into(),
-                panicked: None,
-                panicked_goal: None,
-            },
+            current: SearchState::of(
+                World { nodes: Vec::new(), mail: mailboxes },
+                BudgetUsage::new(relaxed).into(),
+                initial_monitors(relaxed).into(),
+            ),
             out: strict.outbox(),
             faults: LinkFaults::new(strict),
             max_steps: if let Extent::Trace(steps) = extent { steps } else { SAVED_STEPS },

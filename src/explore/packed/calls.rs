@@ -14,6 +14,7 @@ use crate::explore::threads::Threads;
 use crate::protocol::{Chooser, Envelope, NodeId, Panic, Shared};
 use crate::system::search_state::is_observable;
 use crate::system::untyped::{AnyAct, AnyNode, AnyOutbox, AnyStep, AnyWatch, Value};
+use crate::system::waiting::RequestEffect;
 use crate::system::{Answer, Dispatcher, Observations};
 use crate::util::parallel;
 
@@ -41,6 +42,7 @@ struct CallOutput {
     /// The events, if monitors observe the step.
     events: Option<Vec<Value>>,
     observations: Observations,
+    requests: Option<RequestEffect>,
     panicked: Option<Panic>,
     /// How a second call differed, if it did.
     mismatch: Option<String>,
@@ -157,7 +159,9 @@ impl Values<'_> {
             observations.has_sampled = out.choices.has_sampled;
 
             let mut sends = Vec::new();
+            let mut requests = None;
             if panicked.is_none() {
+                requests = RequestEffect::in_search(self.scenario, &step, &out);
                 for (to, message) in std::mem::take(&mut out.sends) {
                     let envelope = Envelope { from: me, message };
                     sends.push((to, self.nodes[to.index()].envelopes.look_up(envelope)));
@@ -170,6 +174,7 @@ impl Values<'_> {
                 sends,
                 events,
                 observations,
+                requests,
                 panicked,
                 mismatch: (first != second).then(|| first.diff(&second)),
             });
@@ -209,7 +214,8 @@ impl Values<'_> {
         step: &AnyStep,
         output: CallOutput,
     ) -> HandlerResult {
-        let CallOutput { choices, node, sends, events, observations, panicked, .. } = output;
+        let CallOutput { choices, node, sends, events, observations, requests, panicked, .. } =
+            output;
         self.has_sampled |= observations.has_sampled;
         let me = step.node;
         let (local, _) = self.nodes[me.index()].locals.resolve(node);
@@ -226,6 +232,7 @@ impl Values<'_> {
                 post: ABSENT,
                 observed: ABSENT,
                 note: ABSENT,
+                requests: ABSENT,
                 flags,
                 sent: Box::default(),
             };
@@ -252,6 +259,7 @@ impl Values<'_> {
             post: self.intern_post(tables, batches.to_others),
             observed,
             note: self.intern_note(&observations),
+            requests: self.requests_cost(requests),
             flags: 0,
             sent: if self.images.is_some() { sent.into() } else { Box::default() },
         }

@@ -510,6 +510,12 @@ impl<'a, W: Word> Expansion<'a, W> {
         let nodes = self.tables.nodes.len();
         let extra = &tables.extras[outcome.extra as usize];
         self.note(extra);
+        if extra.requests != 0 {
+            let Some(after) = tables.costs.get(usage, extra.requests) else {
+                return self.miss(Miss::Cost { usage, cost: extra.requests });
+            };
+            usage = after;
+        }
         if extra.flags != 0 {
             self.impure |= extra.flags & IMPURE != 0;
             if let Some(cost) = extra.panic() {

@@ -24,6 +24,10 @@ pub(super) fn reason_to_keep(scenario: &AnyScenario) -> Option<&'static str> {
         (!scenario.timing_assumptions.is_empty(), "timers wait for messages in flight"),
         (scenario.has_global_constraint(), "the state constraint reads messages in flight"),
         (scenario.guard_reads_messages(), "clients depend on messages in flight"),
+        (
+            scenario.has_waiting_scripts() && scenario.faults.drops > 0,
+            "their loss lets a waiting client give up",
+        ),
         (scenario.has_invariant(InvariantKind::World), "an invariant reads messages in flight"),
         (scenario.has_refinement(RefinementKind::World), "a mapping reads messages in flight"),
         (scenario.quiescent_invariant().is_some(), "an invariant applies to quiescent states"),

@@ -12,7 +12,7 @@ use crate::explore::packed::reduced::Rules;
 use crate::explore::packed::reduced::trace::with_replies;
 use crate::explore::packed::symmetry;
 use crate::explore::packed::trace::PackedStep;
-use crate::explore::packed::values::Values;
+use crate::explore::packed::values::{Usage, Values};
 use crate::explore::{Limits, ObsoleteMessages, SearchStats, Symmetry};
 use crate::observer::Observer;
 use crate::protocol::{ClientId, NodeId};
@@ -213,12 +213,14 @@ impl<'a> Search<'a> for Packed<'a> {
     fn unaccepted(&self) -> Unaccepted {
         let Packed { scenario, values, core, .. } = self;
         let accept = |unaccepted: &mut Unaccepted, usage: u32| {
-            for (client, &count) in values.usages[usage].0.scripts.iter().enumerate() {
+            let Usage { budget, waiting, .. } = &values.usages[usage];
+            for (client, &count) in budget.scripts.iter().enumerate() {
+                let waits = waiting.contains(ClientId(client as u8));
                 let renamings = values.images.iter().flat_map(|images| images.group.renamings());
                 for client in
                     renamings.map(|renaming| renaming.clients[client].into()).chain([client])
                 {
-                    unaccepted.accept(scenario, client, count.into());
+                    unaccepted.observe(scenario, client, count, waits);
                 }
             }
         };

@@ -41,7 +41,7 @@ pub(super) struct Tables {
     /// By budget usage: a bit for each of the first 64 nodes that may receive an input. All bits are set
     /// if a later node may.
     pub(super) input_nodes: Vec<u64>,
-    /// The ids of the inputs that are next in their client scripts.
+    /// The ids of the inputs that are next in their client scripts, unless the client waits.
     pub(super) next_inputs: Vec<u32>,
     /// `(monitors, observed) → monitors`: the monitors after an observation.
     pub(super) observations: Rows,
@@ -217,6 +217,8 @@ impl ActionOutcome {
 pub(super) struct Extra {
     /// The id of its cost, or 0.
     pub(super) cost: u32,
+    /// The id of a further cost of an outcome, which changes the clients that wait, or 0.
+    pub(super) requests: u32,
     /// What may block it: 0 for nothing, [`TICK_GUARD`] for other clocks, or else the id of a guard.
     pub(super) guard: u32,
     /// The id of what monitors observe, or 0.
@@ -283,6 +285,14 @@ pub(super) const OUTSIDE: u32 = 1 << 30;
 pub(super) const UNCHECKED: u32 = 1 << 29;
 
 impl Extra {
+    /// Adds the cost [`requests`](Self::requests). The order of such steps decides who waits.
+    pub(super) fn with_requests(self, requests: u32) -> Extra {
+        if requests == 0 {
+            return self;
+        }
+        Extra { requests, class: self.class.and(Class::Observed), order_dependent: true, ..self }
+    }
+
     /// Returns the cost that records the handler's panic, if it panicked.
     #[inline]
     pub(super) fn panic(&self) -> Option<u32> {

@@ -20,7 +20,8 @@ use crate::protocol::{Links, NodeId};
 use crate::scenario::Scope;
 use crate::system::MessageAction;
 use crate::system::search_state::other_acts;
-use crate::system::untyped::{AnyAct, Value};
+use crate::system::untyped::{AnyAct, AnyStep, Value};
+use crate::system::waiting::RequestEffect;
 
 /// Identifies an action across the slots of one node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -321,7 +322,10 @@ impl Values<'_> {
         let outcome = |post, extra| ActionOutcome { to: UNKNOWN, post, extra };
         let (count, only) =
             match cause.map(|cause| (cause, self.calls[node].result_range(local, cause))) {
-                None => (1, outcome(0, self.extra(tables, before))),
+                None => {
+                    let extra = self.extra_of_link_fault(node, template.action.code, before);
+                    (1, outcome(0, self.extra(tables, extra)))
+                }
                 Some((cause, (first, 1))) => {
                     template.first_result = first;
                     let result = &self.calls[node].results[first as usize];
@@ -338,18 +342,20 @@ impl Values<'_> {
                     template.first_result = first;
                     let mut outcomes = Vec::new();
                     let mut class = Class::Free;
+                    let mut order_dependent = false;
                     for result in &self.calls[node].results[first as usize..][..count as usize] {
                         let extra = self.extra_of(node, local, cause, result, before);
                         class = class.and(extra.class);
+                        order_dependent |= extra.order_dependent;
                         outcomes.push((result.post, extra));
                     }
                     // All outcomes of an action get the same class.
                     let to = id(self.calls[node].templates.outcomes.len());
                     for (post, extra) in outcomes {
-                        let extra = self.extra(tables, Extra { class, ..extra });
+                        let extra = self.extra(tables, Extra { class, order_dependent, ..extra });
                         self.calls[node].templates.outcomes.push(outcome(post, extra));
                     }
-                    let extra = self.extra(tables, Extra { class, ..before });
+                    let extra = self.extra(tables, Extra { class, order_dependent, ..before });
                     (count, ActionOutcome { to, post: 0, extra })
                 }
             };
@@ -361,6 +367,22 @@ impl Values<'_> {
         calls.templates.all[index] = template;
     }
 
+    /// Returns the extra of a drop or a duplication. `before` is that of the action.
+    fn extra_of_link_fault(&mut self, node: usize, code: u32, before: Extra) -> Extra {
+        let ActionKind::Message(fate, message) = ActionKind::from_code(code) else {
+            unreachable!("any other action calls a handler");
+        };
+        if !self.scenario.has_waiting_scripts() {
+            return before;
+        }
+
+        let envelope = self.nodes[node].envelope(message);
+        let act = fate.to_act(envelope.from, envelope.message.clone());
+        let step = AnyStep::new(NodeId::at(node), act);
+        let effect = RequestEffect::in_search(self.scenario, &step, &self.scenario.outbox());
+        before.with_requests(self.requests_cost(effect))
+    }
+
     /// Returns the extra of one result of a handler call. `before` is that of the action.
     fn extra_of(
         &self,
@@ -370,7 +392,7 @@ impl Values<'_> {
         result: &HandlerResult,
         before: Extra,
     ) -> Extra {
-        let HandlerResult { observed, note, mut flags, .. } = *result;
+        let HandlerResult { observed, note, requests, mut flags, .. } = *result;
         let after = self.nodes[node].local(result.local);
         if !result.panicked() && !self.scenario.includes_node(NodeId::at(node), after) {
             flags |= OUTSIDE;
@@ -385,6 +407,7 @@ impl Values<'_> {
         };
         let wakes = self.wakes(node, cause, local, result.local);
         Extra { observed, note, flags, class: before.class.and(class), wakes, ..before }
+            .with_requests(requests)
     }
 
     /// Returns the class of an action, as far as it is known before the action is taken.

@@ -21,6 +21,7 @@ use crate::protocol::{ClientId, NodeId, Panic};
 use crate::scenario::budget::Charge;
 use crate::scenario::{Bound, BudgetUsage, To};
 use crate::system::untyped::{AnyAct, AnyNode, AnyScenario, AnyStep, AnyWatch, AnyWorld, Value};
+use crate::system::waiting::{RequestEffect, WaitingClients};
 use crate::system::{MessageAction, Observations, SearchState};
 
 /// The interned values of one search.
@@ -30,8 +31,7 @@ pub(super) struct Values<'a> {
     pub(super) reads_messages: bool,
     pub(super) nodes: Vec<NodeValues>,
     pub(super) calls: Vec<Calls>,
-    /// Budget usage, each with the panic that ended the run, if any.
-    pub(super) usages: Interned<BudgetOrPanic>,
+    pub(super) usages: Interned<Usage>,
     pub(super) monitors: Interned<Arc<Vec<AnyWatch>>>,
     /// The indices of the monitors that have observed a visible action.
     pub(super) with_actions: Vec<usize>,
@@ -57,8 +57,14 @@ pub(super) struct Values<'a> {
     pub(super) miss_log: Option<Vec<u8>>,
 }
 
-/// Budget usage, and the panic that ended the run, if any.
-type BudgetOrPanic = (Arc<BudgetUsage>, Option<(NodeId, Panic)>);
+/// The part of a state that costs change.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(super) struct Usage {
+    pub(super) budget: Arc<BudgetUsage>,
+    pub(super) waiting: WaitingClients,
+    /// The panic that ended the run.
+    pub(super) panicked: Option<(NodeId, Panic)>,
+}
 
 /// The cached handler calls of one node.
 #[derive(Default)]
@@ -99,6 +105,8 @@ pub(super) struct HandlerResult {
     pub(super) post: u32,
     pub(super) observed: u32,
     pub(super) note: u32,
+    /// See [`Extra::requests`].
+    pub(super) requests: u32,
     pub(super) flags: u32,
     /// The receiver and id of each message sent, in order. Recorded only with symmetry reduction.
     pub(super) sent: Box<[(u32, u32)]>,
@@ -122,6 +130,8 @@ pub(super) enum Cost {
     /// The clock has reached its limit.
     ClockLimit,
     Panicked(NodeId, Panic),
+    /// What an outcome does to the clients that wait. No bound forbids it.
+    Requests(RequestEffect),
 }
 
 /// What monitors observe of a step.
@@ -208,7 +218,7 @@ impl<'a> Values<'a> {
     /// Interns a state, and returns its ids: a slot for each node, the budget usage and the
     /// monitors.
     pub(super) fn ids_of(&mut self, tables: &mut Tables, state: &SearchState) -> Vec<u32> {
-        let SearchState { world, budget_usage: usage, watches: monitors, .. } = state;
+        let SearchState { world, budget_usage, waiting, watches: monitors, .. } = state;
         let mut ids = Vec::new();
         for (node_index, (node, mailbox)) in world.nodes.iter().zip(&world.mail).enumerate() {
             let node_data = &mut self.nodes[node_index];
@@ -221,7 +231,8 @@ impl<'a> Values<'a> {
                 mailbox,
             ));
         }
-        ids.push(self.intern_usage(tables, Arc::clone(usage), state.panic()));
+        let (budget, waiting) = (Arc::clone(budget_usage), waiting.clone());
+        ids.push(self.intern_usage(tables, Usage { budget, waiting, panicked: state.panic() }));
         ids.push(self.intern_monitors(tables, self.monitors.look_up(Arc::clone(monitors))));
         ids
     }
@@ -232,17 +243,18 @@ impl<'a> Values<'a> {
         let [slots @ .., usage, monitors] = ids else {
             unreachable!("a state has budget usage and monitors");
         };
-        let (usage, panicked) = &self.usages[*usage];
+        let Usage { budget, waiting, panicked } = &self.usages[*usage];
         let monitors = &self.monitors[*monitors];
         let world = self.world(slots, with_messages);
-        let mut state = SearchState::of(world, Arc::clone(usage), Arc::clone(monitors));
+        let mut state = SearchState::of(world, Arc::clone(budget), Arc::clone(monitors));
+        state.waiting = waiting.clone();
         state.set_panic(panicked.as_ref().map(|(node, panic)| (*node, panic)));
         state
     }
 
     /// Returns the panic that has ended the run in the state with these ids.
     pub(super) fn panic_in(&self, ids: &[u32]) -> Option<&Panic> {
-        let (_, panicked) = &self.usages[ids[self.nodes.len()]];
+        let Usage { panicked, .. } = &self.usages[ids[self.nodes.len()]];
         panicked.as_ref().map(|(_, panic)| panic)
     }
 
@@ -344,6 +356,11 @@ impl<'a> Values<'a> {
         }
     }
 
+    /// Returns the id of what a step does to the clients that wait, or 0.
+    pub(super) fn requests_cost(&mut self, effect: Option<RequestEffect>) -> u32 {
+        effect.map_or(0, |effect| self.intern_cost(Cost::Requests(effect), None))
+    }
+
     /// Returns whether a cost depends on the order of steps.
     pub(super) fn is_order_dependent(&self, cost: u32) -> bool {
         let step = &self.charged_for[cost as usize];
@@ -361,43 +378,40 @@ impl<'a> Values<'a> {
 
     /// Returns the budget usage after a cost, or the bound that forbids it.
     pub(super) fn charge(&mut self, tables: &mut Tables, usage: u32, cost: u32) -> u32 {
-        let (spent, _) = self.usages[usage].clone();
-        let step = &self.charged_for[cost as usize];
-        let cost = &self.costs[cost];
-        if let Cost::Panicked(node, panicked) = cost {
-            let panicked = Some((*node, panicked.clone()));
-            return self.intern_usage(tables, spent, panicked);
+        let mut next = self.usages[usage].clone();
+        match (&self.costs[cost], &self.charged_for[cost as usize]) {
+            (Cost::Panicked(node, panic), _) => next.panicked = Some((*node, panic.clone())),
+            (Cost::Requests(effect), _) => {
+                next.waiting = next.waiting.after(self.scenario, &next.budget, effect);
+            }
+            (_, Some(step)) => match next.budget.after(self.scenario, step) {
+                Ok(None) => return usage,
+                Ok(Some(after)) => next.budget = Arc::new(after),
+                Err(bound) => return FORBIDDEN + bound_id(bound),
+            },
+            (_, None) => return FORBIDDEN + bound_id(Bound::Clocks),
         }
-        let after = match step {
-            Some(step) => spent.after(self.scenario, step),
-            None => Err(Bound::Clocks),
-        };
-        match after {
-            Ok(None) => usage,
-            Ok(Some(after)) => self.intern_usage(tables, Arc::new(after), None),
-            Err(bound) => FORBIDDEN + bound_id(bound),
-        }
+        self.intern_usage(tables, next)
     }
 
-    pub(super) fn intern_usage(
-        &mut self,
-        tables: &mut Tables,
-        usage: Arc<BudgetUsage>,
-        panicked: Option<(NodeId, Panic)>,
-    ) -> u32 {
-        let (id, new) = self.usages.add((usage, panicked));
+    pub(super) fn intern_usage(&mut self, tables: &mut Tables, usage: Usage) -> u32 {
+        let (id, new) = self.usages.add(usage);
         if new {
-            let (usage, panicked) = &self.usages[id];
+            let Usage { budget, waiting, panicked } = &self.usages[id];
             tables.panicked.push(panicked.is_some());
             tables.any_violation |= panicked.is_some();
             let mut input_nodes = 0;
             for me in self.scenario.node_ids() {
                 let open = tables.next_inputs.len();
                 let mut script_first = 0;
-                for (script, sent) in self.scenario.scripts.iter().zip(&usage.scripts) {
+                for (script, sent) in self.scenario.scripts.iter().zip(&budget.scripts) {
                     let next = script_first + usize::from(*sent);
                     script_first += script.inputs.len();
-                    if next < script_first && self.inputs[next].1.admits(me) {
+                    if next < script_first
+                        && let (client, to, _) = &self.inputs[next]
+                        && to.admits(me)
+                        && !waiting.contains(*client)
+                    {
                         tables.next_inputs.push(next as u32);
                     }
                 }

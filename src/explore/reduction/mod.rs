@@ -103,6 +103,7 @@ pub(super) fn qualify(scenario: &AnyScenario, limits: &Limits) -> Result<(), Str
         (!scenario.timing_assumptions.is_empty(), "timers wait for messages in flight"),
         (scenario.has_global_constraint(), "the state constraint reads messages in flight"),
         (scenario.guard_reads_messages(), "clients depend on messages in flight"),
+        (scenario.has_waiting_scripts(), "clients wait for their answers"),
         (!protocol.set_aside().is_empty(), "a known violation could hide another"),
         (limits.reference, "the reference search takes every step"),
         (limits.coverage, "coverage counts every step"),

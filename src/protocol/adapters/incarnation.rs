@@ -1,4 +1,4 @@
-//! What a wrapper knows of a node's earlier lives, even if the protocol discards its state.
+//! What a restart learns of a node's earlier lives from the old state, even if the protocol discards that.
 
 use std::cell::Cell;
 use std::cmp::Ordering;
@@ -33,6 +33,17 @@ thread_local! {
     static PHASE: Cell<Phase> = const { Cell::new(Phase::Running) };
     /// Whether the old state of a restart is being searched for incarnations.
     static IS_VISITING: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Returns whether any state may contain an incarnation.
+#[inline]
+pub(crate) fn is_used() -> bool {
+    IS_USED.load(Relaxed)
+}
+
+/// Returns whether the node of the running handler starts or restarts.
+pub(super) fn is_starting() -> bool {
+    !matches!(PHASE.get(), Phase::Running)
 }
 
 impl Incarnation {
@@ -75,7 +86,7 @@ impl Starting {
 
     pub(crate) fn after(old: &(impl Ord + Clone)) -> Starting {
         let starting = Starting(PHASE.replace(Phase::Restart(None)));
-        if IS_USED.load(Relaxed) {
+        if is_used() {
             // Unlike equality and hashes, an ordering has no shortcut, so this visits every field.
             IS_VISITING.set(true);
             let _ = old.cmp(old);

@@ -21,7 +21,7 @@ pub enum AdapterUse {
     ClockRead,
     /// An adapter has set such a clock.
     ClockSet,
-    /// A sealed machine was created without knowing the node's earlier ones.
+    /// The replay of an old file has created a sealed machine without knowing the node's earlier ones.
     UnknownLife,
 }
 

@@ -153,6 +153,7 @@ impl CampaignState {
             unserved,
             one_unserved,
             unaccepted: _,
+            withheld: _,
             unfired_timers: _,
             asked_to_settle: convergence_checks,
             tally,

@@ -61,6 +61,9 @@ pub struct CampaignState {
     /// For each client, the number of requests that no run has accepted. Trailing zeros are left out.
     #[serde(default, skip_serializing_if = "is_default")]
     pub unaccepted: Vec<usize>,
+    /// For each client, the number of requests that it has sent in no run, because it waited for an answer.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub withheld: Vec<usize>,
     /// The kinds of timer that were set, and have never fired.
     #[serde(default, skip_serializing_if = "is_default")]
     pub unfired_timers: Vec<String>,

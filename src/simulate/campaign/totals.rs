@@ -110,10 +110,12 @@ impl CampaignTotals {
 
     /// Returns the state to save.
     pub(in crate::simulate) fn to_save(&self, kinds: &FailureKinds<'_>) -> CampaignState {
-        let clients =
-            self.unaccepted.0.iter().rposition(|left| *left > 0).map_or(0, |last| last + 1);
+        let trimmed = |counts: &[usize]| {
+            counts[..counts.iter().rposition(|left| *left > 0).map_or(0, |last| last + 1)].to_vec()
+        };
         CampaignState {
-            unaccepted: self.unaccepted.0[..clients].to_vec(),
+            unaccepted: trimmed(&self.unaccepted.left),
+            withheld: trimmed(&self.unaccepted.withheld),
             unfired_timers: to_strings(&self.timers.unfired()),
             digest: format!("{:016x}", self.digest),
             first_digest: format!("{:016x}", self.first_digest),
@@ -290,7 +292,8 @@ impl CampaignTotals {
         self.first_digest = parse_hex(&results.first_digest)?;
         let goals = std::mem::take(&mut self.results.goals);
         self.results = CampaignState { goals, kept: Vec::new(), ..results.clone() };
-        self.unaccepted = Unaccepted(results.unaccepted.clone());
+        self.unaccepted =
+            Unaccepted { left: results.unaccepted.clone(), withheld: results.withheld.clone() };
         let unfired = results.unfired_timers.iter().map(|kind| (intern(kind), TimerStage::Set));
         self.timers = TimerUse(unfired.collect());
         Ok(())

@@ -43,6 +43,10 @@ pub struct Workload {
     /// Whether clients repeat their scripts.
     #[serde(skip_serializing_if = "crate::util::is_default")]
     pub repeats: bool,
+    /// Whether a client that [awaits its answers](crate::Protocol::awaited_answers) gives up after a fault
+    /// that cannot have lost its request. Only a stall that an earlier release has saved sets it.
+    #[serde(skip_serializing_if = "crate::util::is_default")]
+    pub gives_up_after_any_fault: bool,
 }
 
 /// When requests arrive in an open loop.
@@ -140,6 +144,7 @@ impl Default for Workload {
             mix: BTreeMap::new(),
             retries: None,
             repeats: false,
+            gives_up_after_any_fault: false,
         }
     }
 }
@@ -305,8 +310,9 @@ impl Spacing {
 /// Formats the clients, and then one line for each optional setting. `{:#}` is the wording of reports.
 impl fmt::Display for Workload {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Workload { clients, think, gives_up, waits, arrivals, keys, mix, retries, repeats } =
-            self;
+        let Workload {
+            clients, think, gives_up, waits, arrivals, keys, mix, retries, repeats, ..
+        } = self;
         write!(f, "{}, asking every {think} on average", pluralize(clients, "client"))?;
         if f.alternate() {
             write!(f, " in the fault phase")?;

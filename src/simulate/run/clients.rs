@@ -7,10 +7,11 @@ use crate::simulate::run::event_queue::SimEvent;
 use crate::simulate::run::random_clients::RandomClients;
 use crate::simulate::run::sessions::Sessions;
 use crate::simulate::run::{PreparedScenario, Run};
-use crate::simulate::{Plan, RunKey, Tally};
+use crate::simulate::{Plan, RunKey};
 use crate::system::Unaccepted;
 use crate::system::untyped::AnyScenario;
 use crate::system::untyped::numbered_cluster::{AnyRequest, ClusterEvent};
+use crate::system::waiting::RequestLog;
 use crate::util::random::{below, chance, exponential};
 
 /// The maximum mean think time after faults stop.
@@ -40,6 +41,8 @@ pub(super) struct Clients {
     /// The nodes that would accept the current request.
     pub(super) acceptors: Vec<NodeId>,
     pub(super) unaccepted: Unaccepted,
+    /// Their open requests, if they wait and never retry.
+    pub(super) log: Option<RequestLog>,
     /// Whether they may send bursts.
     has_uneven_load: bool,
     healed_think: Span,
@@ -64,6 +67,7 @@ impl Clients {
             random,
             acceptors: Vec::new(),
             unaccepted: Unaccepted::of_simulation(scenario),
+            log: scenario.waits_without_retries().then(|| RequestLog::new(scenario)),
             has_uneven_load: scenario.profile().has_uneven_load,
             healed_think: prepared.healed_think,
         }
@@ -91,7 +95,7 @@ pub(in crate::simulate) struct ClientCursor {
     /// When a node last accepted the request, if one has.
     pub(super) accepted_at: Option<u64>,
     /// The number of [losses](Run::losses) at that time.
-    losses: u64,
+    pub(super) losses: u64,
     /// Whether it has run out of requests.
     is_done: bool,
     /// The last request that no node would accept, and the number of steps at that time.
@@ -271,24 +275,6 @@ impl Run<'_> {
         self.await_progress();
     }
 
-    /// Returns the number of faults so far that can lose a request. Delays cannot.
-    fn losses(&self) -> u64 {
-        let Tally { lost, cut, crashes, .. } = self.outcome.tally;
-        lost + cut + crashes + u64::from(self.network.forgery_rate.is_some())
-    }
-
-    /// Returns whether a client that never retries gives up a request that was accepted at `since`.
-    /// Otherwise one lost request would make the run miss its progress goal.
-    pub(super) fn is_overdue(&self, client: ClientId, since: u64) -> bool {
-        let losses = self.losses();
-        // An earlier fault may have left a deposed leader, but such a request is more likely just slow.
-        let wait = match losses > self.clients.cursors[usize::from(client.0)].losses {
-            true => self.deadline.length / 4,
-            false => self.recovery_time() / 2,
-        };
-        losses > 0 && self.now > since.max(self.faults.end.as_micros()) + wait.as_micros()
-    }
-
     /// Picks a random node among those that accept the current request and are not paused.
     pub(super) fn pick_acceptor(&mut self) -> Option<NodeId> {
         let nodes = &self.nodes;
@@ -310,7 +296,9 @@ impl Run<'_> {
     fn next_request(&mut self, client: ClientId) {
         let cursor = &mut self.clients.cursors[usize::from(client.0)];
         let repeats = self.plan.workload.repeats;
-        cursor.request = self.scenario.script_position(client, cursor.request + 1, repeats);
+        let count = cursor.request + 1;
+        cursor.request = self.scenario.script_position(client, count, repeats);
+        self.clients.unaccepted.release(self.scenario, client.0.into(), count as usize);
     }
 
     /// Returns the index of the request to send. The client may first give up one that was accepted

@@ -269,6 +269,7 @@ impl Run<'_> {
                 tally.steps += 1;
                 self.output.now = self.now;
                 self.cluster.drop_message(to, from, slot);
+                self.log_loss(from, to);
                 self.check_invariants(LastChange::Messages);
             }
         }

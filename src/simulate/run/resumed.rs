@@ -184,6 +184,7 @@ impl Run<'_> {
                 }
                 in_flight.remove(index);
                 if let Act::Drop { .. } = step.act {
+                    self.log_loss(from, me);
                     return self.cluster.drop_message(me, from, slot);
                 }
                 ClusterEvent::Message { from, slot }
@@ -203,7 +204,9 @@ impl Run<'_> {
             Act::Wiped => ClusterEvent::Wiped,
         };
 
+        self.log_event(me, event);
         self.cluster.step(me, event, None, None, &mut self.output);
+        self.log_sends(me);
         self.keep_output(me, in_flight);
         let node = &mut self.nodes[me.index()];
         node.up = step.act != Act::Crash;

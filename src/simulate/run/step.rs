@@ -33,10 +33,13 @@ impl Run<'_> {
             && self.network.deferred.is_empty();
         let quiescent = check_inline.then_some(self.network.pending_receivers == 0);
         self.output.now = self.now;
+        self.log_event(me, event);
         let result = self.cluster.step(me, event, clock, quiescent, &mut self.output);
         if result == StepResult::Deferred {
             return self.defer(me, event, digest);
         }
+
+        self.log_sends(me);
 
         // Faults and audits that react to the step see it before its effects are scheduled.
         if self.has_audit() {

@@ -5,7 +5,8 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 use crate::invariants::InvariantResult;
-use crate::protocol::{Data, Node, Nodes, Protocol, Saved, Shared, Step, World};
+use crate::protocol::adapters::lives::ClusterLives;
+use crate::protocol::{Data, Node, NodeId, Nodes, Protocol, Saved, Shared, Step, World};
 use crate::scenario::invariant::lift_check;
 use crate::scenario::simulation::ClientRequest;
 use crate::scenario::{
@@ -89,6 +90,7 @@ fn untyped<P: Protocol>(
         links: scenario.links,
         keeps_timer_delays: scenario.keeps_timer_delays,
         timer_order: scenario.timer_order,
+        forgets_machines: scenario.forgets_machines,
         timers: map_vec(&scenario.timers, adapter.timer_rule),
         timing_assumptions: map_vec(&scenario.timing_assumptions, adapter.timing_assumption),
         scripts: map_vec(&scenario.scripts, |script| ClientScript {
@@ -128,15 +130,16 @@ pub(crate) fn untyped_nodes<P: Protocol>(nodes: &Nodes<P>) -> Vec<Shared<AnyNode
     map_vec(nodes, cast)
 }
 
-/// Erases the type of a global state.
-pub(crate) fn untyped_world<P: Protocol>(world: &World<P>) -> AnyWorld {
-    match (world as &dyn Any).downcast_ref::<AnyWorld>() {
-        Some(same) => same.clone(),
-        None => AnyWorld {
-            nodes: untyped_nodes(&world.nodes),
-            mail: map_vec(&world.mail, |mailbox| Arc::new(mailbox.map(value))),
-        },
+/// Erases the type of a global state, whose nodes have had these sealed machines.
+pub(crate) fn untyped_world<P: Protocol>(world: &World<P>, lives: &ClusterLives) -> AnyWorld {
+    if let Some(same) = (world as &dyn Any).downcast_ref::<AnyWorld>() {
+        return same.clone();
     }
+    let mut nodes = untyped_nodes(&world.nodes);
+    for (index, node) in nodes.iter_mut().enumerate() {
+        node.make_mut().state.remember::<P>(lives.get(NodeId::at(index)));
+    }
+    AnyWorld { nodes, mail: map_vec(&world.mail, |mailbox| Arc::new(mailbox.map(value))) }
 }
 
 /// Erases the type of a predicate on nodes.

@@ -102,14 +102,17 @@ impl<P: Protocol> ErasedProtocol for Typed<P> {
     fn start(&self, out: &mut AnyOutbox) -> AnyState {
         let me = out.me();
         let clock = out.clock();
-        AnyState::of(
+        let mut state = AnyState::of(
             self.with_typed_outbox(out, |out| Node::init(&self.scenario.protocol, me, clock, out)),
-        )
+        );
+        state.remember::<P>(out.choices.lives.take(me));
+        state
     }
 
-    fn handle(&self, node: &mut AnyState, occurrence: AnyOccurrence, out: &mut AnyOutbox) {
-        let node = node.as_typed_mut::<P>();
+    fn handle(&self, state: &mut AnyState, occurrence: AnyOccurrence, out: &mut AnyOutbox) {
         let me = out.me();
+        out.choices.lives.set(me, state.lives());
+        let node = state.as_typed_mut::<P>();
         let clock = out.clock();
         let occurrence = match occurrence {
             Occurrence::Message { from, message } => {
@@ -133,6 +136,7 @@ impl<P: Protocol> ErasedProtocol for Typed<P> {
         self.with_typed_outbox(out, |out| {
             node.handle(&self.scenario.protocol, me, occurrence, out)
         });
+        state.remember::<P>(out.choices.lives.take(me));
     }
 
     fn update(&self, outer: &mut AnyNode) {

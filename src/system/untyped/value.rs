@@ -18,6 +18,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::value::RawValue;
 
 use crate::protocol::adapters::incarnation::Starting;
+use crate::protocol::adapters::lives::Lives;
 use crate::protocol::{Data, Node, Protocol, Shared};
 use crate::system::timer_order::{TimerOrder, TrackedOrder};
 
@@ -168,7 +169,7 @@ impl<'de> Deserialize<'de> for Value {
 /// The type-erased state of a node.
 ///
 /// It holds the whole typed node, so that invariants can read it without a copy. Equality compares
-/// only the protocol's state. The enclosing [`Node`] is authoritative for the timers, the clock and
+/// only the protocol's state, and the machines that it has dropped. The enclosing [`Node`] is authoritative for the timers, the clock and
 /// whether the node is up: the copies in here may be stale, because no handler is called on a crash
 /// or a clock tick.
 #[derive(Clone)]
@@ -177,6 +178,15 @@ pub struct AnyState {
     hash: CachedHash,
     /// The order of the node's timers. It is compared only in a search that enforces it.
     pub(crate) order: TrackedOrder<Value>,
+    remembered: Option<Arc<Remembered>>,
+}
+
+/// The sealed machines that a node has had.
+struct Remembered {
+    lives: Lives,
+    /// Whether the state no longer shows them. Only then do they distinguish states, so that a key may
+    /// still merge those that it has.
+    are_dropped: bool,
 }
 
 /// A typed node.
@@ -208,7 +218,12 @@ impl<P: Protocol> ErasedNode for Node<P> {
 
 impl AnyState {
     pub(super) fn of<P: Protocol>(node: Node<P>) -> AnyState {
-        AnyState { node: Arc::new(node), hash: CachedHash::default(), order: None }
+        AnyState {
+            node: Arc::new(node),
+            hash: CachedHash::default(),
+            order: None,
+            remembered: None,
+        }
     }
 
     /// Returns the order of the timers, if it is a part of the state.
@@ -224,6 +239,22 @@ impl AnyState {
             (Some(one), Some(other)) => one.pairs().cmp(other.pairs()),
             (one, other) => one.is_some().cmp(&other.is_some()),
         }
+    }
+
+    pub(super) fn lives(&self) -> Lives {
+        self.remembered.as_ref().map_or(Lives::NONE, |it| it.lives)
+    }
+
+    pub(super) fn remember<P: Protocol>(&mut self, lives: Lives) {
+        if lives != Lives::NONE {
+            let are_dropped = !lives.are_shown_by(&self.as_typed::<P>().state);
+            self.remembered = Some(Arc::new(Remembered { lives, are_dropped }));
+        }
+    }
+
+    #[inline]
+    fn dropped_lives(&self) -> Option<Lives> {
+        self.remembered.as_ref().filter(|it| it.are_dropped).map(|it| it.lives)
     }
 
     pub(super) fn as_typed<P: Protocol>(&self) -> &Node<P> {
@@ -260,6 +291,7 @@ impl PartialEq for AnyState {
     fn eq(&self, other: &AnyState) -> bool {
         (Arc::ptr_eq(&self.node, &other.node) || self.node.dyn_eq(other))
             && self.cmp_order(other).is_eq()
+            && self.dropped_lives() == other.dropped_lives()
     }
 }
 
@@ -276,8 +308,13 @@ impl Ord for AnyState {
         // A restart also visits the old state by cloning it, and our own clone copies nothing.
         if Arc::ptr_eq(&self.node, &other.node) && Starting::is_visiting() {
             drop(self.node.clone_arc());
+            // After a wipe, `start` does not get this state.
+            self.lives().resume();
         }
-        self.node.dyn_cmp(other).then_with(|| self.cmp_order(other))
+        self.node
+            .dyn_cmp(other)
+            .then_with(|| self.cmp_order(other))
+            .then_with(|| self.dropped_lives().cmp(&other.dropped_lives()))
     }
 }
 
@@ -286,6 +323,9 @@ impl Hash for AnyState {
         hasher.write_u64(self.hash.get_or_init(|| self.node.digest()));
         if let Some(order) = self.enforced_order() {
             order.pairs().for_each(|pair| pair.hash(hasher));
+        }
+        if let Some(lives) = self.dropped_lives() {
+            lives.hash(hasher);
         }
     }
 }

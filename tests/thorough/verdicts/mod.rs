@@ -5,6 +5,7 @@ mod confirmed;
 mod converges;
 mod faults;
 mod forms;
+mod many_clients;
 mod samples;
 mod stand_ins;
 mod timer_tables;

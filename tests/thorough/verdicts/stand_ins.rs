@@ -101,33 +101,3 @@ fn a_latency_that_nobody_declared_is_no_violation() {
     sample(&call.clone().invariant(answered()), 100).assert_holds();
     assert_not_accused(sample(&call.simulation(progress(any_event())), 100))
 }
-
-#[data(Saved)]
-struct Gate;
-
-impl Protocol for Gate {
-    type State = ();
-    type Message = Nothing;
-    type Timer = Nothing;
-    type Input = u32;
-    type Event = ();
-    fn start(&self, _: &mut Outbox<Self>) {}
-    fn on_message(&self, _: &mut (), _: NodeId, _: Nothing, _: &mut Outbox<Self>) {}
-    fn on_input(&self, _: &mut (), client: u32, out: &mut Outbox<Self>) {
-        assert!(client != 299);
-        out.emit(())
-    }
-}
-
-#[test]
-fn three_hundred_clients_are_simulated_or_refused() {
-    assert!(
-        !passes(|| sample(
-            &(0..300).fold(Scenario::new("gate", Gate, 1).goal(any_event()), |it, client| it
-                .client([(at(0), client)])),
-            3
-        )
-        .assert_holds()),
-        "WRONG: the clients after c255 never send"
-    );
-}

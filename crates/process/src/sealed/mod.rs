@@ -62,14 +62,12 @@
 //! Each machine has its own thread-local variables. While one of its methods runs, libc's `getrandom`,
 //! `clock_gettime`, `gettimeofday` and `time` are simulated. The handlers of the adapter are not sealed.
 //!
-//! - **Entropy** differs between nodes, restarts, simulated runs and the machines that one handler creates.
-//!   A search tries one seed for each, and says so.
-//! - **The clock** moves only when the adapter advances it. A restart does not set it back.
+//! - **Entropy** differs between nodes, simulated runs and all machines that a node creates. A search tries one
+//!   seed for each, and says so.
+//! - **The clock** moves only when the adapter advances it. A new machine starts after the latest time of the
+//!   node's earlier ones, even if the state has dropped them or a restart has wiped the disk.
 //!
-//! A restart learns of earlier lives from the machines in the old state. So keep every machine there, even
-//! after it has shut down. Otherwise the next life may set the clock back, and in a search repeat the entropy
-//! of an earlier one.
-//! Inside `Keyed`, a machine is found only if it is not behind an `Arc`.
+//! So each new machine leads to new states. A search of a node that keeps creating them needs a bound.
 //!
 //! Global variables, addresses, thread IDs, spawned threads and `/dev/urandom` are not sealed. If they
 //! affect behaviour, the check reports a violation of `deterministic`. That includes:
@@ -148,21 +146,15 @@ pub struct Sealed<M: Machine> {
 }
 
 impl<M: Machine> Sealed<M> {
-    /// Creates a machine. Call it in [`Protocol::start`] or [`Protocol::restart`]. In other handlers, it
-    /// has the clock, and in a search the entropy, of the node's first machine, and the result says so.
-    /// There, [`renew`](Self::renew) the latest machine, or a clone of that one.
+    /// Creates a machine, with its own entropy and a later clock than those of the node's earlier handlers.
     pub fn new<P: Protocol>(start: M::Start, out: &mut Outbox<P>) -> Sealed<M> {
-        if Incarnation::known().is_none() {
-            AdapterUse::UnknownLife.record();
-        }
-        Sealed::create(Incarnation::current(), None, start, out)
+        Sealed::create(Incarnation::of_new_machine(out.choices()), None, start, out)
     }
 
     /// Replaces the machine without a restart, for example for a new connection. The new one has other
     /// entropy, and its clock continues.
     pub fn renew<P: Protocol>(&mut self, start: M::Start, out: &mut Outbox<P>) {
-        let mut next = self.incarnation;
-        next.number += 1;
+        let next = self.incarnation.renewed(out.choices());
         *self = Sealed::create(next, Some(self.sibling), start, out);
     }
 
@@ -177,6 +169,8 @@ impl<M: Machine> Sealed<M> {
         if incarnation.number > 0 {
             incarnation.clock = out.time(incarnation.clock + DOWNTIME);
         }
+
+        incarnation.remember();
 
         let life = u64::from(out.me().0) << u32::BITS | u64::from(incarnation.number);
         let mut seed = Random::from_seeds([life, position, sample.into()]).next();
@@ -221,6 +215,7 @@ impl<M: Machine> Sealed<M> {
         if span.as_micros() > 0 {
             AdapterUse::ClockSet.record();
             self.incarnation.clock = self.now() + span;
+            self.incarnation.remember();
             self.machine.step(Call::SetClock(self.now()));
         }
     }

@@ -116,7 +116,7 @@ impl TableSnapshot {
                 .usages
                 .iter()
                 .take(MOST)
-                .map(|(usage, panicked)| (Arc::clone(usage), panicked.as_ref().map(debug)))
+                .map(|usage| (Arc::clone(&usage.budget), usage.panicked.as_ref().map(debug)))
                 .collect(),
             usage_count: values.usages.len(),
             monitors: monitors(values),

@@ -5,7 +5,11 @@ use crate::explore::packed::symmetry::MAX_RENAMINGS;
 use crate::protocol::NodeId;
 use crate::scenario::{TimerBound, To};
 use crate::system::untyped::{AnyScenario, Value};
+use crate::system::waiting::Names;
 use crate::util::lists::distinct;
+
+/// Only this many clients are tried in pairs, because each pair takes a small search.
+const MAX_EXCHANGED_CLIENTS: usize = 16;
 
 /// A permutation of the nodes, and of the clients that go with them.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -17,6 +21,10 @@ pub(crate) struct Renaming {
 }
 
 impl Renaming {
+    pub(crate) fn names(&self) -> Names<'_> {
+        Names { nodes: &self.nodes, clients: &self.clients }
+    }
+
     /// Returns the composition that applies `other` first, and then this one.
     fn compose(&self, other: &Renaming) -> Renaming {
         let apply =
@@ -126,7 +134,7 @@ fn nontrivial_orbits<'a>(renamings: impl Iterator<Item = &'a [u8]> + Clone) -> V
     orbits.map(|(_, orbit)| orbit).collect()
 }
 
-/// Returns a renaming for every pair of nodes, and every pair of clients, that the scenario treats
+/// Returns a renaming for every pair of nodes, and every pair of the first clients, that the scenario treats
 /// the same.
 pub(crate) fn swaps(scenario: &AnyScenario) -> Vec<Renaming> {
     let exchanged = |count: usize, one: usize, other: usize| {
@@ -143,13 +151,14 @@ pub(crate) fn swaps(scenario: &AnyScenario) -> Vec<Renaming> {
             .filter(|_| preserves_scenario(scenario, &nodes))?;
         Some(Renaming { nodes, clients: scripts })
     });
-    let clients = pairs(scenario.scripts.len()).filter_map(|(one, other)| {
-        let nodes = (0..scenario.nodes as u8).collect();
-        let scripts = &scenario.scripts;
-        let targets = |client: usize| scripts[client].inputs.iter().map(|(to, _)| to);
-        let scripts = exchanged(scripts.len(), one, other);
-        targets(one).eq(targets(other)).then_some(Renaming { nodes, clients: scripts })
-    });
+    let clients =
+        pairs(scenario.scripts.len().min(MAX_EXCHANGED_CLIENTS)).filter_map(|(one, other)| {
+            let nodes = (0..scenario.nodes as u8).collect();
+            let scripts = &scenario.scripts;
+            let targets = |client: usize| scripts[client].inputs.iter().map(|(to, _)| to);
+            let scripts = exchanged(scripts.len(), one, other);
+            targets(one).eq(targets(other)).then_some(Renaming { nodes, clients: scripts })
+        });
     nodes.chain(clients).collect()
 }
 

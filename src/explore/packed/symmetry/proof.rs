@@ -23,6 +23,7 @@
 //! | obsolete messages | local state, message | `fill_images`, `check_ignores_symmetric` |
 //! | monitors, and which of them are violated | monitors, observation | `learn_from_observations` |
 //! | budgets, crashes and the receivers of inputs | budget usage, cost | `swaps`, `fill_usage_images` |
+//! | the clients that wait | budget usage, cost | `learn_from_calls`, `fill_usage_images` |
 //! | an input guard, a global constraint | all that it reads | `evaluate_under_renamings` |
 //! | a guard about one node | its local state | the same; `begin_renaming` widens the key unless subjects follow the renamings |
 //! | invariants and goals in known parts of a state | the part | `check_invariants_symmetric`, when the part is new |
@@ -45,7 +46,7 @@ use crate::explore::packed::symmetry::orbits::Orbits;
 use crate::explore::packed::tables::{IMPURE, Tables};
 use crate::explore::packed::templates::ActionKind;
 use crate::explore::packed::trace::{NO_OUTCOME, PackedStep};
-use crate::explore::packed::values::{Cause, HandlerResult, Values};
+use crate::explore::packed::values::{Cause, Cost, HandlerResult, Usage, Values};
 use crate::explore::threads::Threads;
 use crate::protocol::{Envelope, InFlightRef, Mailbox, NodeId, Protocol};
 use crate::scenario::Violation;
@@ -352,6 +353,9 @@ impl Values<'_> {
             if other.flags & IMPURE != results[0].flags & IMPURE {
                 return Err((renaming, "only one of them is deterministic"));
             }
+            if !self.are_requests_renamed(results[0], group.renaming(renaming), other) {
+                return Err((renaming, "it answers other requests, or sends to other nodes"));
+            }
         }
         let locals: Vec<u32> = results.iter().map(|result| result.local).collect();
         let observed: Vec<u32> = results.iter().map(|result| result.observed).collect();
@@ -385,6 +389,19 @@ impl Values<'_> {
         }
         let consistent = value_images.observations.learn(group, 0, &observed);
         consistent.map_err(|renaming| (renaming, "monitors observe something else"))
+    }
+
+    /// Returns whether `other` does to the waiting clients what `result` does, after a renaming.
+    fn are_requests_renamed(
+        &self,
+        result: &HandlerResult,
+        renaming: &Renaming,
+        other: &HandlerResult,
+    ) -> bool {
+        match (&self.costs[result.requests], &self.costs[other.requests]) {
+            (Cost::Requests(one), Cost::Requests(other)) => one.renamed(renaming.names()) == *other,
+            _ => result.requests == other.requests,
+        }
     }
 
     /// Returns the image of a pair of monitors and an observation under each renaming, or none
@@ -442,14 +459,16 @@ impl Values<'_> {
         let group = Arc::clone(&self.value_images().group);
         let mut images = Vec::with_capacity(group.len());
         for renaming in group.renamings() {
-            let (spent, panicked) = self.usages[usage].clone();
+            let Usage { budget: spent, waiting, panicked } = self.usages[usage].clone();
             let mut renamed = (*spent).clone();
             for (&to, sent) in renaming.clients.iter().zip(&spent.scripts) {
                 renamed.scripts[usize::from(to)] = *sent;
             }
             let rename = |node: NodeId| NodeId(renaming.nodes[node.index()]);
             let panicked = panicked.map(|(node, reason)| (rename(node), reason));
-            images.push(self.intern_usage(tables, Arc::new(renamed), panicked));
+            let waiting = waiting.renamed(renaming.names());
+            let image = Usage { budget: Arc::new(renamed), waiting, panicked };
+            images.push(self.intern_usage(tables, image));
         }
         let learned = forms_of(tables).usages.learn(&group, 0, &images);
         learned.map_err(|_| "the clients are not symmetric".to_string())

@@ -294,6 +294,10 @@ impl<P: Protocol> Cluster for TypedCluster<'_, P> {
         self.scenario.connections().outline(self.messages.get(slot))
     }
 
+    fn connection_fault(&self, me: NodeId, timer: u32) -> Option<(ConnectionFault, NodeId)> {
+        self.scenario.connection_fault(self.timers[me.index()].name(timer))
+    }
+
     fn connection_work(&self, me: NodeId, timer: u32) -> Option<(ConnectionWork, NodeId)> {
         self.scenario.connections().work_in(self.timers[me.index()].name(timer))
     }

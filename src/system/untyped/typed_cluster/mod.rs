@@ -139,6 +139,7 @@ impl<'a, P: Protocol> TypedCluster<'a, P> {
         out.choices.common = seed.wrapping_add(run % 65_521);
         scenario.constrain(&mut out);
         out.knockout = *knockout;
+        out.choices.forgets_machines = scenario.forgets_machines;
         TypedCluster {
             scenario,
             only,
@@ -198,6 +199,7 @@ pub(super) fn typed<P: Protocol>(original: &Scenario<P>, erased: &AnyScenario) -
     typed.clocks = erased.clocks.clone();
     typed.may_crash = erased.may_crash.clone();
     typed.faults = erased.faults;
+    typed.forgets_machines = erased.forgets_machines;
     typed.scripts = map_vec(&erased.scripts, super::scenario::typed_script);
     typed.invariants.retain(|original| erased.find_invariant(original.name).is_some());
     typed.goals.retain(|original| erased.goals.iter().any(|goal| goal.name == original.name));

@@ -209,7 +209,7 @@ impl<'a, P: Protocol> TypedCluster<'a, P> {
 
     /// Erases the type of a global state that has the cluster's nodes.
     pub(super) fn untyped(&self, world: &World<P>) -> AnyWorld {
-        let mut world = untyped_world(world);
+        let mut world = untyped_world(world, &self.out.choices.lives);
         for (node, order) in world.nodes.iter_mut().zip(&self.orders) {
             node.make_mut().state.order = Some(Arc::new(order.untyped()));
         }

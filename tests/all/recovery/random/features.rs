@@ -4,10 +4,10 @@ use splitbrain::connections::WithConnections;
 use splitbrain::engine::{Saved, walk};
 use splitbrain::play::{Label, StateView};
 use splitbrain::settings::TimerBound;
-use splitbrain::simulate::{MinAvailable, SimulationConfig};
+use splitbrain::simulate::{Answered, MinAvailable, SimulationConfig};
 use splitbrain::{
-    Faults, Invariant, InvariantResult, Links, NodeId, Nodes, Obligations, Observed, Outbox,
-    Protocol, RecoveryConfig, Scenario, Span, Step, Terms, To, Units, data,
+    ClientId, Faults, Invariant, InvariantResult, Links, NodeId, Nodes, Obligations, Observed,
+    Outbox, Protocol, RecoveryConfig, Scenario, Span, Step, Terms, To, Units, data,
 };
 use test_support::engine::require;
 use test_support::random::Rng;
@@ -43,6 +43,8 @@ pub struct Ring {
     pub is_deaf_once: bool,
     /// Whether a timeout that sends nothing closes the connection to the next node.
     pub closes: bool,
+    /// Whether the first client waits for an answer before its second request.
+    pub has_waiting_client: bool,
 
     // The remaining fields do not change what the ring does.
     /// The node with role 0.
@@ -230,6 +232,10 @@ impl Protocol for Ring {
         self.declares_obsolete && state.restarts == 1 && *kind == 1
     }
 
+    fn awaited_answers(&self) -> Option<Answered<Self>> {
+        self.has_waiting_client.then_some(|()| Some((ClientId(0), 0)))
+    }
+
     fn terms_in_state(&self, state: &mut State, terms: &mut Terms<'_>) {
         if self.declares_terms {
             terms.current(&mut state.term);
@@ -315,6 +321,7 @@ impl<N: Network> System<N> {
             has_watchdog: number % 6 == 5,
             is_deaf_once: random.one_in(2),
             closes: false,
+            has_waiting_client: matches!(number % 8, 2 | 3),
             first: 0,
             ticker: None,
             counter_limit: 0,

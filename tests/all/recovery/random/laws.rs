@@ -4,19 +4,21 @@
 //! For other cases, run `FIRST_CASE=1000 PROPTEST_CASES=5000 cargo test laws -- --nocapture`.
 //! With `PROPTEST_CASES=1`, that prints the case.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::{Arc, Mutex};
 
 use splitbrain::counterexample::Counterexample;
 use splitbrain::engine::{Replay, replay};
 use splitbrain::explain::render;
 use splitbrain::explore::{ExploreOptions, Limits};
 use splitbrain::play::Play;
+use splitbrain::settings::TimerBound;
 use splitbrain::simulate::Sampler;
 use splitbrain::testing::{CheckOptions, Checked, Recheck, SimulationOptions, assert_fixed_with};
-use splitbrain::{Links, Verdict};
+use splitbrain::{Act, ClientId, Faults, Invariant, Links, Nodes, Scenario, Step, Verdict};
 use test_support::effort;
-use test_support::engine::run_search;
+use test_support::engine::{require, run_search};
 use test_support::live::disturb;
 use test_support::random::Rng;
 
@@ -51,6 +53,7 @@ laws!(
     a_combined_check_is_no_more_hopeful_than_its_parts,
     counterexamples_reproduce_and_accuse_only_the_bug,
     a_live_run_replays_and_depends_only_on_its_actions,
+    a_simulated_run_within_the_bounds_violates_no_proof,
 );
 
 fn a_live_run_replays_and_depends_only_on_its_actions<N: Network>() {
@@ -207,6 +210,83 @@ fn counterexamples_reproduce_and_accuse_only_the_bug<N: Network>() {
             laws.reproduces("a simulation reproduces", &scenario.simulate_using(&options));
         }
     });
+}
+
+/// Besides liveness, the search proves the strongest invariant on the nodes: that they are in one of the
+/// combinations of states that it has seen.
+fn a_simulated_run_within_the_bounds_violates_no_proof<N: Network>() {
+    const SEEN: &str = "seen";
+    let view = |nodes: &Nodes<N>| {
+        Vec::from_iter(nodes.iter().map(|node| (format!("{:?}", node.state), node.up)))
+    };
+    with_each_pair::<N>(&[], |pair, random, laws| {
+        let system = pair.correct.changed(|system| {
+            system.prefix.clear();
+            if system.ring.has_waiting_client {
+                system.requests = 2;
+            }
+        });
+        let seen = Arc::new(Mutex::new(BTreeSet::new()));
+        let recorded = Arc::clone(&seen);
+        let record = Invariant::nodes_capturing(SEEN, "It is.", move |_, nodes| {
+            recorded.lock().unwrap().insert(view(nodes));
+            Ok(())
+        });
+        let options = ExploreOptions::from(limits()).no_symmetry();
+        if !system.scenario().invariant(record).explore_using(&options).verdict.holds() {
+            return;
+        }
+
+        let is_seen = Invariant::nodes_capturing(SEEN, "It is.", move |_, nodes| {
+            require(seen.lock().unwrap().contains(&view(nodes)), "the search has not seen it")
+        });
+        let safety = system.scenario().invariant(is_seen);
+        for scenario in [&safety; 12].into_iter().chain([&system.scenario(); 4]) {
+            let run = SimulationOptions::new(2, random.below_u64(1 << 32)).shrink_tries(0);
+            let found = scenario.simulate_using(&run.threads(1)).counterexample;
+            if let Some((_, Counterexample { steps, invariant, .. })) = found {
+                let details = format_args!("`{invariant}` is violated after {steps:?}");
+                laws.record("a violation exceeds a bound", exceeds(scenario, &steps), &details);
+            }
+        }
+    });
+}
+
+/// Returns whether a simulated trace exceeds a bound of the search. It counts by itself, because the search
+/// would take any step that it misses for a bound.
+fn exceeds<N: Network>(scenario: &Scenario<N>, steps: &[Step<N>]) -> bool {
+    let count = |is: &dyn Fn(&Act<N>) -> bool| steps.iter().filter(|step| is(&step.act)).count();
+    let Faults { crashes, restarts, drops, duplicates, .. } = scenario.faults;
+    let of_links = |max| if scenario.links == Links::Set { Faults::ANY } else { max };
+    let faults = [
+        (count(&|act| *act == Act::Crash), crashes),
+        (count(&|act| *act == Act::Restart), restarts),
+        (count(&|act| matches!(act, Act::Drop { .. })), of_links(drops)),
+        (count(&|act| matches!(act, Act::Duplicate { .. })), of_links(duplicates)),
+    ];
+    let timers = scenario.timers.iter().map(|rule| {
+        let TimerBound::Times(max) = rule.firing else { unreachable!("all timers are bounded") };
+        (count(&|act| matches!(act, Act::Timeout(timer) if rule.of.include(timer))), max)
+    });
+    faults.into_iter().chain(timers).any(|(count, max)| count > max.into())
+        || scenario.protocol.awaited_answers().is_some() && may_time_out(steps)
+}
+
+/// The exception: a waiting client times out after a fault that has not hit its request. A crash of the
+/// node that has accepted it always does.
+fn may_time_out<N: Network>(steps: &[Step<N>]) -> bool {
+    let is_request = |step: &Step<N>| matches!(step.act, Act::Input { client: ClientId(0), .. });
+    let parts = Vec::from_iter(steps.split(is_request));
+    let [before, open, _] = parts[..] else { return false };
+    let acceptor = steps[before.len()].node;
+
+    let is_hit = open.iter().any(|step| step.act == Act::Crash && step.node == acceptor);
+    let is_fault = |step: &Step<N>| match step.act {
+        Act::Crash | Act::Drop { .. } => true,
+        Act::Timeout(_) => N::HAS_CONNECTIONS,
+        _ => false,
+    };
+    !is_hit && before.iter().chain(open).any(is_fault)
 }
 
 fn limits() -> Limits {
