@@ -31,6 +31,7 @@ impl<P: Protocol> Scenario<P> {
             has_sampled_scripts: false,
             timer_order: OrderUse::Observed,
             stay_down: super::StayDown::ByBudget,
+            forgets_machines: false,
             timers: Vec::new(),
             timing_assumptions: Vec::new(),
             scripts: Vec::new(),

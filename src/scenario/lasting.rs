@@ -5,7 +5,7 @@
 
 use std::borrow::Cow;
 
-use crate::protocol::Protocol;
+use crate::protocol::{Act, Protocol};
 use crate::scenario::{Faults, Scenario};
 
 /// How many nodes may stay down after faults stop.
@@ -66,15 +66,31 @@ impl<P: Protocol> Scenario<P> {
         }
     }
 
-    /// Returns the lasting faults of a sampled run.
+    fn count_in_prefix(&self, act: &Act<P>) -> u16 {
+        let steps = self.prefix.iter().flat_map(|(_, steps)| steps);
+        steps.filter(|step| step.act == *act).count().try_into().unwrap_or(u16::MAX)
+    }
+
+    /// Returns how many of the nodes that the prefix leaves down have no restart left.
+    pub(crate) fn staying_down_after_prefix(&self) -> u16 {
+        let restarts = self.faults.restarts.max(self.count_in_prefix(&Act::Restart));
+        let returns = restarts.saturating_add(self.count_in_prefix(&Act::Wiped));
+        self.count_in_prefix(&Act::Crash).saturating_sub(returns)
+    }
+
+    /// Returns the lasting faults of a sampled run, beyond those of the prefix.
     pub(crate) fn lasting_faults(&self) -> LastingFaults {
+        let lost = self.staying_down_after_prefix();
         let crashes = match (self.permanent_crashes(), self.max_staying_down()) {
-            (Some(max), _) => LastingCrashes::All(max),
-            (None, max @ 1..) if !self.has_explicit_kinds() => LastingCrashes::Some(max),
+            (Some(max), _) => LastingCrashes::All(max.saturating_sub(lost)),
+            (None, max @ 1..) if !self.has_explicit_kinds() => {
+                LastingCrashes::Some(max.saturating_sub(lost))
+            }
             (None, _) => LastingCrashes::None,
         };
         // `FaultKinds::wipes` alone states no number.
         let wipes = Some(self.faults.wipes).filter(|max| (1..Faults::ANY).contains(max));
+        let wipes = wipes.map(|max| max.saturating_sub(self.count_in_prefix(&Act::Wiped)));
         LastingFaults { crashes, wipes: if self.runs_programs() { None } else { wipes } }
     }
 }

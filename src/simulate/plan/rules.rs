@@ -16,6 +16,9 @@ pub struct PlanRules {
     /// Whether the clients of a strategy replace those of the scripts.
     #[serde(skip_serializing_if = "is_default")]
     pub(crate) skips_scripts: bool,
+    /// Whether a waiting client gives up after a fault that cannot have lost its request.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(crate) gives_up_after_any_fault: bool,
     /// Whether the run starts in the initial state even if the scenario has a prefix.
     #[serde(skip_serializing_if = "is_default")]
     pub(crate) skips_prefix: bool,
@@ -30,6 +33,7 @@ impl PlanRules {
     pub(crate) const OF_FORMAT_1: PlanRules = PlanRules {
         limits_latency: false,
         skips_scripts: true,
+        gives_up_after_any_fault: true,
         skips_prefix: true,
         strict_deadline: true,
     };

@@ -19,7 +19,7 @@ impl Run<'_> {
         let random = self.cluster.replace_chooser(Chooser::Script(Vec::new()));
         let mut in_flight = self.follow_starts(starts);
         for step in steps {
-            if self.cluster.check(LastChange::Anything, false, false, &mut self.output)
+            if self.cluster.check(LastChange::Anything, false, &mut self.output)
                 == StepResult::Violated
             {
                 self.outcome.violation = self.cluster.violation();
@@ -35,7 +35,7 @@ impl Run<'_> {
 
         self.schedule_faults();
         self.schedule_in_flight(in_flight, &[]);
-        self.schedule_restarts(steps);
+        self.schedule_restarts();
         self.scenario.node_ids().for_each(|node| self.pace_faults(node));
         for (client, position) in (0..=u8::MAX).map(ClientId).zip(clients) {
             self.count_accepted(client, position.request + u32::from(position.is_open));
@@ -70,16 +70,17 @@ impl Run<'_> {
     }
 
     /// Lets the nodes that are down restart at a random time, unless they stay down.
-    fn schedule_restarts(&mut self, steps: &[AnyStep]) {
-        let restarted = steps.iter().filter(|step| step.act == Act::Restart).count();
-        let mut restarts = usize::from(self.scenario.faults.restarts).saturating_sub(restarted);
+    fn schedule_restarts(&mut self) {
+        let mut staying_down = self.scenario.staying_down_after_prefix();
         for node in self.scenario.node_ids() {
             if self.nodes[node.index()].up {
                 continue;
             }
             self.nodes[node.index()].down += 1;
-            if restarts > 0 {
-                restarts -= 1;
+            if staying_down > 0 {
+                staying_down -= 1;
+                self.faults.lost_in_prefix.push(node);
+            } else {
                 self.faults.down_after_prefix.push(node);
                 let at = exponential(&mut self.stream, self.plan.workload.think.as_micros());
                 self.queue.push(at, SimEvent::Restart(node));
