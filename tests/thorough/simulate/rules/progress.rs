@@ -70,25 +70,21 @@ fn clients_make_no_long_pauses_before_a_deadline() {
     simulate(&instant(&[false, false, false, false, true], config), 200).assert_holds();
 }
 
-#[test]
-fn a_run_without_a_request_left_does_not_test_progress() {
-    let once = || SimulationConfig::default().repeats(false).progress(answered());
-    let checked = simulate(&instant(&[true; 30], once()), 50);
-    checked.assert_holds();
-    assert!(has_note(&checked, "`answered` was not tested in"));
-
-    // After an hour, no client has its only request left.
-    let late = instant(&[true], once().lasts(3_600.s(), 20.s()));
-    let verdict = simulate(&late, 1).verdict;
-    assert!(matches!(verdict, Verdict::Vacuous { .. }), "{verdict}");
-    let verdict = simulate(&instant(&[true], once()), 50).verdict;
-    assert!(!matches!(verdict, Verdict::Violated { .. }), "{verdict}");
+#[track_caller]
+fn assert_undecided<P: Saved>(checked: &Checked<P>, advice: &str) {
+    let verdict = &checked.verdict;
+    assert!(
+        matches!(verdict, Verdict::Inconclusive { why, .. } if why.contains(advice)),
+        "{verdict}"
+    );
 }
 
 #[test]
-fn a_swallowed_last_request_is_a_stall() {
-    let once = SimulationConfig::default().repeats(false).progress(answered());
-    simulate(&instant(&[true, false], once), 50).assert_violates("answered");
+fn a_run_without_a_request_left_is_undecided_whether_or_not_its_last_one_was_answered() {
+    let once = || SimulationConfig::default().repeats(false).progress(answered());
+    for script in [&[true; 30][..], &[true], &[true, false]] {
+        assert_undecided(&simulate(&instant(script, once()), 50), "Invariant::responds");
+    }
 }
 
 /// After one request, emits an event at once and then every second.
@@ -129,7 +125,7 @@ impl Protocol for Feed {
 }
 
 #[test]
-fn an_event_that_needs_no_request_is_always_judged() {
+fn an_event_that_needs_no_request_can_hold_without_one() {
     let feed = |resumes| {
         Scenario::new("feed", Feed { resumes }, 1)
             .client([(SERVER, ())])
@@ -137,21 +133,7 @@ fn an_event_that_needs_no_request_is_always_judged() {
             .simulation(SimulationConfig::default().repeats(false).progress(answered()))
     };
     simulate(&feed(true), 50).assert_holds();
-    simulate(&feed(false), 50).assert_violates("answered");
-}
-
-#[test]
-fn a_run_is_not_excused_if_it_is_unknown_whether_its_event_needs_a_request() {
-    // These runs are short, but the long one that would show that the event recurs is not.
-    let mut config = SimulationConfig::default().repeats(false).lasts(10.s(), 5.s());
-    config.steps = 100;
-    let hanging = Scenario::new("feed", Feed { resumes: false }, 1)
-        .client([(SERVER, ())])
-        .faults(CRASH_AND_RESTART)
-        .simulation(config.progress(answered()));
-    let checked = simulate(&hanging, 50);
-    assert!(matches!(checked.verdict, Verdict::Inconclusive { .. }), "{}", checked.verdict);
-    assert!(!has_note(&checked, "was not tested in"));
+    assert_undecided(&simulate(&feed(false), 50), "no request left");
 }
 
 #[test]
@@ -257,22 +239,6 @@ fn grace(seconds: u32) -> Scenario<Grace> {
     Scenario::new("grace", Grace { seconds }, 1)
         .faults(CRASH_AND_RESTART)
         .simulation(SimulationConfig::default().progress(ready))
-}
-
-#[test]
-fn a_stall_says_if_the_state_still_changes() {
-    let counting = simulate(&grace(300), 50);
-    counting.assert_violates("ready");
-    assert!(has_note(&counting, "Goal::within"));
-
-    let mut patient = grace(300);
-    patient.simulation_config_mut().progress =
-        patient.simulation_config().progress.clone().map(|goal| goal.within(301.s()));
-    simulate(&patient, 50).assert_holds();
-
-    let dead = simulate(&instant(&[false], SimulationConfig::default().progress(answered())), 1);
-    dead.assert_violates("answered");
-    assert!(!has_note(&dead, "Goal::within"));
 }
 
 /// Only the first 1,000 ticks of an idle stretch are checked. Here a stretch has 10,000.
