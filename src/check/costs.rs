@@ -36,6 +36,8 @@ pub(super) struct Costs {
     /// Whether the simulation adds longer runs. Virtual time means nothing to a transition system, and
     /// the default length allows it only a few hundred steps.
     pub(super) needs_long_runs: bool,
+    /// Whether the sampled runs send scripts once, although a simulation of this kind repeats them.
+    pub(super) limits_repeats: bool,
 }
 
 /// What a state remembers of the steps that led to it.
@@ -76,6 +78,7 @@ impl Costs {
         runs_ahead: true,
         search_starts_slowly: false,
         needs_long_runs: false,
+        limits_repeats: false,
     };
 
     /// A step polls tasks, which costs too much for five more budgets.
@@ -90,6 +93,7 @@ impl Costs {
     const PROGRAMS: Costs = Costs {
         step: 100,
         counts_steps: true,
+        limits_repeats: true,
         has_cheap_states: false,
         after_proof: RunsAfterProof::All,
         ..Costs::SERVICE

@@ -2,6 +2,7 @@
 
 use crate::catalog::Engine;
 use crate::check::WarningRequest;
+use crate::check::costs::Costs;
 use crate::explore::Limits;
 use crate::scenario::DETERMINISTIC;
 use crate::scenario::failure::needs::SimulationSetting;
@@ -80,8 +81,8 @@ impl CheckRequest {
     /// Returns the value of `SimulationConfig::repeats` with which a scenario is simulated.
     pub(super) fn repeats_in(&self, scenario: &AnyScenario) -> Option<bool> {
         let config = &scenario.simulation;
-        // Programs repeat their scripts by default only in a requested number of runs.
-        let is_once = scenario.runs_programs() && self.runs.is_none() && config.progress.is_none();
+        let is_once =
+            Costs::of(scenario).limits_repeats && self.runs.is_none() && config.progress.is_none();
         self.repeats.or(config.repeats).or(is_once.then_some(false))
     }
 

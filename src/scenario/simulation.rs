@@ -148,7 +148,8 @@ impl<P: Protocol> SimulationConfig<P> {
     /// [progress goal](Self::progress).
     ///
     /// By default, several round trips then fit in the shortest timeout of a model. Set this if your
-    /// protocol must also make progress on a slower network.
+    /// protocol must also make progress on a slower network. With
+    /// [`Latency::MOST`](crate::simulate::Latency::MOST), the network stays as it was during the faults.
     pub fn recovery_latency(mut self, longest: Span) -> Self {
         self.recovery_latency = Some(longest);
         self

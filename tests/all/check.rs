@@ -210,7 +210,7 @@ fn a_pass_says_how_to_repeat_inputs_and_a_counterexample_that_it_does() {
 #[test]
 fn requested_runs_are_those_of_simulate() {
     let options = CheckOptions::new().runs(30).seed(5);
-    draft(Retry::Plain).check_using(&options).assert_violates("once");
+    draft(Retry::Plain).check_using(&options.clone().repeats(true)).assert_violates("once");
     let once = draft(Retry::Plain).simulation(SimulationConfig::default().repeats(false));
     let (checked, simulated) = (once.check_using(&options), once.simulate(30, 5));
     checked.assert_holds();
@@ -312,11 +312,12 @@ fn a_prefix_applies_to_the_whole_check() {
     draft(Retry::Plain).invariant(asked.clone()).check().assert_violates("asked");
     let checked = check(Retry::Plain);
     checked.assert_holds();
-    assert_eq!(checked.covered.runs, 0);
+    assert!(checked.covered.runs > 0);
     let scenario = draft(Retry::Plain).invariant(asked.clone());
     let with_runs =
         scenario.after("a request", vec![request.clone()]).check_using(&brief().runs(30));
-    assert!(panic_message(|| with_runs.assert_no_violation()).contains("asks for 30 runs"));
+    with_runs.assert_holds();
+    assert_eq!(with_runs.covered.runs, 30);
     assert!(failure(&check(Retry::Counting)).contains("`attempts` of client"));
 }
 

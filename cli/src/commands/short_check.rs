@@ -1,9 +1,9 @@
 //! The report of a violation that a short check has found within the scenario. It replaces a pass.
 
 use serde_json::json;
-use splitbrain::Verdict;
 use splitbrain::catalog::{AnyModel, Request};
 use splitbrain::report::{CounterexampleReport, SystemReport};
+use splitbrain::{Evidence, Violation};
 
 use super::{CheckOutput, file_name, title};
 use crate::arguments::SaveFlags;
@@ -23,8 +23,8 @@ pub(super) fn save_and_format(
         Ok(path) => (path, None),
         Err(cause) => (None, Some(cause)),
     };
-    let verdict =
-        Verdict::Violated { invariant: found.invariant.clone(), reason: found.reason.clone() };
+    let violation = Some(Violation::new(&found.invariant, found.reason.clone()));
+    let verdict = Evidence { violation, ..Evidence::default() }.verdict();
 
     let (mut page, style) = (Page::new(session.colour), session.style(model));
     page.fit(style.width);

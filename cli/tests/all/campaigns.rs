@@ -326,25 +326,18 @@ fn a_campaign_of_an_earlier_revision_reports_its_runs_and_names_its_release() {
 }
 
 #[test]
-fn a_campaign_of_format_1_and_of_this_revision_continues() {
+fn a_campaign_of_the_last_release_reports_and_says_why_it_cannot_continue() {
     let folder = dir();
     let path = folder.path().join("campaign.json");
     let saved = include_str!("../../../.ci/saved/campaigns/kept.json");
     std::fs::write(&path, saved).expect("a copy");
     let command = "simulate lock --bug no-fencing --keep-going --no-shrink --no-save --json";
-    let assert_resumes = |runs: u64| {
-        let whole = super::splitbrain(&format!("{command} --runs {runs}"));
-        let arguments = format!("{command} --runs {runs} --campaign {}", path.display());
-        assert_eq!(super::splitbrain(&arguments), whole);
-    };
-
-    assert_resumes(40);
-    assert_eq!(read_text(&path), saved, "it has no new runs");
-    assert_resumes(50);
-    let file = parse_json(&read_text(&path));
-    assert_eq!((&file["version"], &file["books"]["runs"]), (&2.into(), &50.into()));
-    assert!(file["books"]["kept"][0]["counterexample"].is_string());
-    assert_resumes(60);
+    let (code, out) =
+        super::splitbrain(&format!("{command} --runs 50 --campaign {}", path.display()));
+    let (report, books) = (parse_json(&out), &parse_json(saved)["books"]);
+    assert_eq!((code, &report["runs"], &report["digest"]), (1, &books["runs"], &books["digest"]));
+    assert!(out.contains("has revision 4") && out.contains("splitbrain 0.1.4"), "{out}");
+    assert_eq!(read_text(&path), saved);
 }
 
 #[test]
@@ -359,7 +352,8 @@ fn the_checksum_of_a_shard_of_format_1_is_verified() {
         std::fs::write(&one, first).expect("a copy");
         super::splitbrain(&format!("{command} --merge {} {}", one.display(), two.display()))
     };
-    assert_eq!(merge(first).1, super::splitbrain(command).1);
+    let (code, out) = merge(first);
+    assert_eq!((code, &parse_json(&out)["tally"]["steps"]), (3, &3426.into()));
     assert_eq!(merge(&first.replace("\"steps\": 1428", "\"steps\": 1429")).0, 2);
 }
 

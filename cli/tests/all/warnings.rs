@@ -3,6 +3,8 @@
 use std::path::Path;
 
 use splitbrain::catalog::{Catalog, Scenarios};
+use splitbrain::simulate::SimulationConfig;
+use splitbrain::{NodeId, Nothing, Outbox, Protocol, Saved, Scenario, To, data};
 use test_support::files::{file_names, read_text, with_extension};
 use test_support::golden::{line_with, pin, pin_case};
 use test_support::protocols::counter::{Flaw, counted, unchecked};
@@ -12,6 +14,10 @@ use super::{CommandOutput, parse_json, run_cli_in};
 /// Runs a command on a model whose scenario holds, but asks for too little.
 fn run(dir: &Path, flaw: Flaw, arguments: &str) -> CommandOutput {
     let scenario = unchecked(Some(flaw)).invariant(counted());
+    run_scenario(dir, scenario, arguments)
+}
+
+fn run_scenario<P: Saved>(dir: &Path, scenario: Scenario<P>, arguments: &str) -> CommandOutput {
     run_cli_in(
         dir,
         "mine",
@@ -50,7 +56,6 @@ fn short_checks_need_a_flag_and_only_denied_warnings_change_the_exit_code() {
 
 #[test]
 fn the_trace_of_a_warning_is_saved_apart_and_replays() {
-    // `check` repeats scripts here, so `ReusesIds` is a failure.
     for flaw in [Flaw::ForgetsIds, Flaw::NeverRetries] {
         let dir = tempfile::tempdir().unwrap();
         let arguments = "check counter --runs 20 --short-checks --save DIR";
@@ -64,12 +69,58 @@ fn the_trace_of_a_warning_is_saved_apart_and_replays() {
     }
 }
 
+fn reusing(repeats: bool) -> Scenario<impl Saved> {
+    let scenario = unchecked(Some(Flaw::ReusesIds)).invariant(counted());
+    if repeats { scenario.simulation(SimulationConfig::default().repeats(true)) } else { scenario }
+}
+
+#[test]
+fn a_simulation_warns_of_repeated_inputs_without_a_flag() {
+    for command in ["check", "simulate"] {
+        let dir = tempfile::tempdir().unwrap();
+        let arguments = format!("{command} counter --runs 20 --save DIR");
+        let (code, out, err) = run_scenario(dir.path(), reusing(false), &arguments);
+        assert!(code == 0 && out.contains("[repeated-inputs]"), "{out}{err}");
+        assert_eq!(file_names(&dir), ["warnings"]);
+    }
+}
+
+/// Panics with one of many random numbers.
+#[data(Saved)]
+struct Rare;
+
+impl Protocol for Rare {
+    type State = ();
+    type Message = Nothing;
+    type Timer = Nothing;
+    type Input = ();
+    type Event = Nothing;
+    fn start(&self, _: &mut Outbox<Self>) {}
+    fn on_message(&self, (): &mut (), _: NodeId, _: Nothing, _: &mut Outbox<Self>) {}
+    fn on_input(&self, (): &mut (), (): (), out: &mut Outbox<Self>) {
+        assert!(out.sample(500) != 1, "bad luck");
+    }
+}
+
+#[test]
+fn a_trace_of_a_short_check_within_the_scenario_is_a_violation() {
+    for command in ["check", "simulate"] {
+        let dir = tempfile::tempdir().unwrap();
+        let scenario = || Scenario::new("counter", Rare, 1).client([(To::Any, ())]);
+        let arguments = format!("{command} counter --runs 10 --save DIR");
+        let (code, out, err) = run_scenario(dir.path(), scenario(), &arguments);
+        assert!(code == 1 && out.contains("in a short check: violated"), "{out}{err}");
+        let replay = format!("replay {}", with_extension(&dir, "json")[0].display());
+        assert_eq!(run_scenario(dir.path(), scenario(), &replay).0, 1);
+    }
+}
+
 #[test]
 fn only_the_file_of_a_check_says_that_its_fix_must_hold_beyond_the_bounds() {
     for (command, is_marked) in [("check", true), ("simulate", false)] {
         let dir = tempfile::tempdir().unwrap();
         let arguments = format!("{command} counter --runs 20 --save DIR");
-        let (code, out, err) = run(dir.path(), Flaw::ReusesIds, &arguments);
+        let (code, out, err) = run_scenario(dir.path(), reusing(true), &arguments);
         assert_eq!(code, 1, "{out}{err}");
         let file = read_text(&with_extension(&dir, "json")[0]);
         assert_eq!(file.contains(r#""check": {"budget":1.0"#), is_marked, "{file}");

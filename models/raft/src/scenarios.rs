@@ -3,7 +3,7 @@
 use splitbrain::catalog::ScenarioRequest;
 use splitbrain::internal::ListParameter;
 use splitbrain::internal::tables::{model, parameters, scenarios};
-use splitbrain::simulate::{FaultKinds, MinAvailable, SimulationConfig};
+use splitbrain::simulate::{FaultKinds, Latency, MinAvailable, SimulationConfig};
 use splitbrain::{Act, ClientId, Goal, Links, NodeId, Scenario, Step, To, Units};
 
 use super::bugs::BUGS;
@@ -319,6 +319,7 @@ fn simulation() -> SimulationConfig<Counter> {
         .answered(Event::answers)
         .counts("elections", |event| matches!(event, Event::Elected { .. }))
         .lasts(60.s(), 600.s())
+        .recovery_latency(Latency::MOST)
         .progress(Goal::event("command-answered", "A command is answered.", |event| {
             matches!(event, Event::Replied { .. })
         }))

@@ -3,7 +3,7 @@
 use splitbrain::catalog::ScenarioRequest;
 use splitbrain::internal::tables::{applicable, model, parameters, scenarios};
 use splitbrain::play::Highlights;
-use splitbrain::simulate::{FaultKinds, SimulationConfig};
+use splitbrain::simulate::{FaultKinds, Latency, SimulationConfig};
 use splitbrain::{Goal, Invariant, Node, NodeId, Scenario, To, Units};
 
 use super::bugs::BUGS;
@@ -255,5 +255,6 @@ fn simulation(params: &ScenarioRequest<'_>) -> SimulationConfig<Chain> {
             }
             Event::Adopted { .. } => None,
         })
+        .recovery_latency(Latency::MOST)
         .progress(counted::updated())
 }

@@ -2,7 +2,7 @@
 
 use splitbrain::catalog::ScenarioRequest;
 use splitbrain::internal::tables::{applicable, model, parameters, scenarios};
-use splitbrain::simulate::{FaultKinds, SimulationConfig};
+use splitbrain::simulate::{FaultKinds, Latency, SimulationConfig};
 use splitbrain::{ClientId, Goal, Links, NodeId, Scenario, To, Units};
 
 use super::bugs::BUGS;
@@ -222,6 +222,7 @@ fn simulation(replicas: u8) -> SimulationConfig<Replication> {
         .lasts(6.s(), 20.s())
         .fault_kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
         .clients(replicas, request)
+        .recovery_latency(Latency::MOST)
         .progress(invariants::equal())
 }
 

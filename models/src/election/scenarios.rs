@@ -4,7 +4,7 @@ use splitbrain::catalog::ScenarioRequest;
 use splitbrain::internal::ListParameter;
 use splitbrain::internal::tables::{applicable, model, parameters, scenarios};
 use splitbrain::play::Highlights;
-use splitbrain::simulate::{FaultKinds, SimulationConfig};
+use splitbrain::simulate::{FaultKinds, Latency, SimulationConfig};
 use splitbrain::{Faults, Goal, Links, Node, NodeId, Scenario, To, Units};
 
 use super::bugs::BUGS;
@@ -337,6 +337,7 @@ fn scripts(request: &ScenarioRequest<'_>, algorithm: Algorithm) -> Vec<Vec<(To, 
 fn simulation(request: &ScenarioRequest<'_>, algorithm: Algorithm) -> SimulationConfig<Election> {
     let config = SimulationConfig::default()
         .lasts(60.s(), 60.s())
+        .recovery_latency(Latency::MOST)
         .counts("elections", |event| matches!(event, Event::Leads(_)));
     if !is_simulation(request) {
         return config.repeats(false).progress(invariants::has_leader());

@@ -4,7 +4,7 @@ use splitbrain::catalog::ScenarioRequest;
 use splitbrain::internal::tables::{applicable, model, parameters, scenarios};
 use splitbrain::play::Highlights;
 use splitbrain::settings::Clocks;
-use splitbrain::simulate::{FaultKinds, SimulationConfig};
+use splitbrain::simulate::{FaultKinds, Latency, SimulationConfig};
 use splitbrain::{ClientId, Goal, Invariant, NodeId, Scenario, To, Units};
 
 use super::bugs::BUGS;
@@ -233,6 +233,7 @@ fn simulation(request: &ScenarioRequest<'_>, clients: u8) -> SimulationConfig<Lo
         || request.get("excess-skew") > 0;
     SimulationConfig::default()
         .lasts(60.s(), 60.s())
+        .recovery_latency(Latency::MOST)
         .fault_kinds(FaultKinds { clocks, ..FaultKinds::ALL })
         .clients(clients, client_request)
         .counts("tokens issued", |event| matches!(event, Event::Issued { .. }))

@@ -4,7 +4,7 @@ use splitbrain::catalog::ScenarioRequest;
 use splitbrain::internal::ListParameter;
 use splitbrain::internal::tables::{model, parameters, scenarios};
 use splitbrain::play::Highlights;
-use splitbrain::simulate::{FaultKinds, SimulationConfig};
+use splitbrain::simulate::{FaultKinds, Latency, SimulationConfig};
 use splitbrain::{Act, ClientId, Goal, Links, NodeId, Scenario, Step, To, Units};
 
 use super::bugs::BUGS;
@@ -330,6 +330,7 @@ fn simulation() -> SimulationConfig<Counter> {
         })
         .counts("elections", |event| matches!(event, Event::Leads { .. }))
         .lasts(60.s(), 20.s())
+        .recovery_latency(Latency::MOST)
         .progress(Goal::event("command-answered", "A command is answered.", |event| {
             matches!(event, Event::Replied { .. })
         }))

@@ -5,7 +5,7 @@ use splitbrain::internal::ListParameter;
 use splitbrain::internal::tables::{applicable, model, parameters, scenarios};
 use splitbrain::play::Highlights;
 use splitbrain::settings::TimerBound;
-use splitbrain::simulate::{FaultKinds, SimulationConfig};
+use splitbrain::simulate::{FaultKinds, Latency, SimulationConfig};
 use splitbrain::{Act, ClientId, Goal, Links, NodeId, Scenario, Step, To, Units};
 
 use super::bugs::BUGS;
@@ -275,6 +275,7 @@ fn simulation(proposers: u8) -> SimulationConfig<Paxos> {
         .fault_kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
         .clients(proposers, client_request)
         .lasts(3.s(), 20.s())
+        .recovery_latency(Latency::MOST)
         .progress(Goal::event("learned-again", "A proposer learns what was chosen.", |event| {
             matches!(event, Event::Learned(_))
         }))

@@ -3,7 +3,7 @@
 use splitbrain::catalog::ScenarioRequest;
 use splitbrain::internal::tables::{applicable, model, parameters, scenarios};
 use splitbrain::settings::Clocks;
-use splitbrain::simulate::{FaultKinds, SimulationConfig};
+use splitbrain::simulate::{FaultKinds, Latency, SimulationConfig};
 use splitbrain::{ClientId, Goal, NodeId, Scenario, To, Units};
 
 use super::bugs::BUGS;
@@ -146,5 +146,6 @@ fn simulation() -> SimulationConfig<Detection> {
         .lasts(60.s(), 60.s())
         .fault_kinds(FaultKinds { clocks: false, ..FaultKinds::ALL })
         .clients(1, |_, _: ClientId, k| (k < 3).then_some((To::Node(WATCHER), Input::SetBack(10))))
+        .recovery_latency(Latency::MOST)
         .progress(invariants::all_trusted())
 }

@@ -2,7 +2,7 @@
 
 use splitbrain::catalog::ScenarioRequest;
 use splitbrain::internal::tables::{applicable, model, parameters, scenarios};
-use splitbrain::simulate::{FaultKinds, SimulationConfig};
+use splitbrain::simulate::{FaultKinds, Latency, SimulationConfig};
 use splitbrain::{Goal, NodeId, Scenario, To, Units};
 
 use super::bugs::BUGS;
@@ -217,5 +217,6 @@ fn simulation() -> SimulationConfig<PrimaryBackup> {
             }
             Event::Acts(_) | Event::Transferred => None,
         })
+        .recovery_latency(Latency::MOST)
         .progress(counted::updated())
 }

@@ -9,7 +9,7 @@ use splitbrain::explore::{Limits, path_to};
 use splitbrain::internal::ListParameter;
 use splitbrain::internal::tables::{applicable, model, parameters, scenarios};
 use splitbrain::settings::{Clocks, TimerBound};
-use splitbrain::simulate::{FaultKinds, SimulationConfig};
+use splitbrain::simulate::{FaultKinds, Latency, SimulationConfig};
 use splitbrain::{ClientId, Goal, Invariant, Links, NodeId, Nodes, Scenario, Step, To, Units};
 
 use super::bugs::BUGS;
@@ -336,6 +336,7 @@ fn simulation(request: &ScenarioRequest<'_>, clients: u8) -> SimulationConfig<Re
         .fault_kinds(FaultKinds { clocks, ..FaultKinds::ALL })
         .clients(clients, client_request)
         .counts("elections", |event| matches!(event, Event::Raft(raft::Event::Elected { .. })))
+        .recovery_latency(Latency::MOST)
         .progress(store_invariants::acquired())
 }
 

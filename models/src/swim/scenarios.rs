@@ -5,7 +5,7 @@ use splitbrain::internal::ListParameter;
 use splitbrain::internal::tables::{model, parameters, scenarios};
 use splitbrain::play::Highlights;
 use splitbrain::settings::TimerBound;
-use splitbrain::simulate::{FaultKinds, SimulationConfig};
+use splitbrain::simulate::{FaultKinds, Latency, SimulationConfig};
 use splitbrain::{Goal, NodeId, Scenario, Span, To, Units};
 
 use super::bugs::BUGS;
@@ -246,6 +246,7 @@ fn simulation(request: &ScenarioRequest<'_>) -> SimulationConfig<Swim> {
         .lasts(120.s(), recovery_time(request))
         .fault_kinds(setup.faults)
         .repeats(false)
+        .recovery_latency(Latency::MOST)
         .progress(invariants::views_accurate());
     if !setup.churn {
         return config;

@@ -2,7 +2,7 @@
 
 use splitbrain::catalog::ScenarioRequest;
 use splitbrain::internal::tables::{applicable, model, parameters, scenarios};
-use splitbrain::simulate::{FaultKinds, SimulationConfig};
+use splitbrain::simulate::{FaultKinds, Latency, SimulationConfig};
 use splitbrain::{ClientId, Goal, NodeId, Scenario, To};
 
 use super::bugs::BUGS;
@@ -122,6 +122,7 @@ fn simulation() -> SimulationConfig<WriteAheadLog> {
     SimulationConfig::default()
         .fault_kinds(kinds)
         .clients(3, client_request)
+        .recovery_latency(Latency::MOST)
         .progress(invariants::answered())
 }
 

@@ -167,6 +167,8 @@ impl Pass {
         // The steps of services and programs cost too much, and a transition system has no nodes.
         if self.scenario.has_model_timers() && request.warnings.short_checks {
             outside::warn(&mut runner);
+        } else if request.engine == Some(Engine::Simulate) && !self.scenario.repeats() {
+            outside::repeat_inputs(&mut runner);
         }
         if request.warnings.knockouts {
             knockouts::warn(&mut runner);

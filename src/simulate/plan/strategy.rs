@@ -113,7 +113,7 @@ impl PlanStrategy {
             allows_long_delays: scenario.allows_long_delays(),
             rules: PlanRules {
                 limits_latency: config.progress.is_some()
-                    && (scenario.is_model() || config.recovery_latency.is_some()),
+                    && config.recovery_latency.map_or(scenario.is_model(), |it| it < Latency::MOST),
                 ..PlanRules::default()
             },
             plans: Plans::Drawn,

@@ -108,7 +108,9 @@ fn strings_are_not_taken_for_nodes() {
 #[test]
 fn a_failing_test_says_when_shrinking_ran_out_of_budget() {
     let options = splitbrain::testing::SimulationOptions::new(20, 1).shrink_tries(1);
-    let message = panic_message(|| ring(2, 60, "hi").simulate_using(&options).assert_holds());
+    let repeats = splitbrain::simulate::SimulationConfig::default().repeats(true);
+    let scenario = ring(2, 60, "hi").simulation(repeats);
+    let message = panic_message(|| scenario.simulate_using(&options).assert_holds());
     assert!(message.contains(splitbrain::shrink::EarlyStop::OutOfBudget.in_words()), "{message}");
 }
 

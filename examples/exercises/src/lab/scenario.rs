@@ -4,6 +4,7 @@ use std::marker::PhantomData;
 
 use splitbrain::catalog::{BugInfo, Engine, Model, Parameter, ScenarioInfo, ScenarioRequest};
 use splitbrain::invariants::Linearizable;
+use splitbrain::simulate::Latency;
 use splitbrain::simulate::SimulationConfig;
 use splitbrain::{
     Faults, Goal, Invariant, InvariantResult, Links, NodeId, Observed, Scenario, Span, To,
@@ -128,7 +129,7 @@ fn scenario<S: Solution>(stage: &Stage, is_small: bool) -> Scenario<Cluster<S>> 
         ));
     }
     // A solution must also answer on a network that stays slow.
-    scenario.simulation(simulation.repeats(false).recovery_latency(RECOVERY_TIME * count))
+    scenario.simulation(simulation.repeats(false).recovery_latency(Latency::MOST))
 }
 
 /// Returns the faults of a search. They also select the simulated ones, if crashes are permanent.

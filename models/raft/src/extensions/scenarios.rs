@@ -4,7 +4,7 @@ use splitbrain::catalog::ScenarioRequest;
 use splitbrain::internal::ListParameter;
 use splitbrain::internal::tables::{model, parameters, scenarios};
 use splitbrain::settings::Clocks;
-use splitbrain::simulate::{FaultKinds, SimulationConfig};
+use splitbrain::simulate::{FaultKinds, Latency, SimulationConfig};
 use splitbrain::{Act, ClientId, Goal, NodeId, Scenario, Step, To, Units};
 
 use super::invariants;
@@ -467,6 +467,7 @@ fn simulation(request: &ScenarioRequest<'_>) -> SimulationConfig<Counter> {
         .answered(Event::answers)
         .counts("elections", |event| matches!(event, Event::Elected { .. }))
         .lasts(30.s(), 20.s())
+        .recovery_latency(Latency::MOST)
         .progress(Goal::event("client-answered", "A client is answered.", |event| {
             matches!(event, Event::Replied { .. } | Event::Read { .. })
         }))

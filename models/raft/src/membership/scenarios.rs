@@ -4,7 +4,7 @@ use splitbrain::catalog::ScenarioRequest;
 use splitbrain::internal::ListParameter;
 use splitbrain::internal::tables::{model, parameters, scenarios};
 use splitbrain::settings::Clocks;
-use splitbrain::simulate::{FaultKinds, SimulationConfig};
+use splitbrain::simulate::{FaultKinds, Latency, SimulationConfig};
 use splitbrain::{ClientId, Goal, Node, NodeId, Observed, Scenario, To, Units};
 
 use super::invariants::{
@@ -262,7 +262,7 @@ fn simulation(request: &ScenarioRequest<'_>) -> SimulationConfig<Counter> {
         .answered(Event::answers)
         .counts("elections", |event| matches!(event, Event::Elected { .. }))
         .lasts(60.s(), 20.s())
-        .progress(match request.get("noop") {
+        .recovery_latency(Latency::MOST).progress(match request.get("noop") {
             // Without a no-op or commands, a leader never commits an entry of its own term.
             0 => {
                 Goal::node("leader-leads", "A server leads.", |node| node.up && node.state.leads())

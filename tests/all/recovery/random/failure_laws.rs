@@ -13,6 +13,7 @@ use splitbrain::explain::{RenderedStep, StepKind, render};
 use splitbrain::explore::Limits;
 use splitbrain::play::Play;
 use splitbrain::report::Note;
+use splitbrain::report::Note;
 use splitbrain::shrink::Effort;
 use splitbrain::simulate::Campaign;
 use splitbrain::testing::{
@@ -295,7 +296,12 @@ impl<P: Saved> Case<P> {
         let report = model.simulate(&request, &campaign, Some(effort), &mut NoObserver).unwrap();
         let simulated = report.failure.map(|failure| parse(failure.counterexample.unwrap().file));
         let options = SimulationOptions::new(campaign.runs, self.seed).shrink_tries(effort.tries);
-        assert_eq!(of_test(self.buggy.simulate_using(&options)), simulated);
+        let checked = self.buggy.simulate_using(&options);
+        // The command line has the short check too, but `AnyModel::simulate` does not.
+        let is_short_check = |note: &Note| note.to_string().contains("short checks");
+        if !checked.facts().notes.iter().any(is_short_check) {
+            assert_eq!(of_test(checked), simulated);
+        }
         explored.or(simulated).map(drop)
     }
 }
