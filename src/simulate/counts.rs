@@ -128,16 +128,16 @@ impl Counts {
     pub(super) fn undecided_progress(&self) -> Option<String> {
         let exhausted = (self.exhausted_runs > 0).then(|| {
             format!(
-                "in {}, it was missed when the clients had no request left; to check that each \
-                 request is answered, use Invariant::responds, or else give the clients more",
-                pluralize(self.exhausted_runs, "run")
+                "it was missed {} when the clients had no request left; replace the progress goal \
+                 with Invariant::responds, or set SimulationConfig::repeats(true)",
+                pluralize(self.exhausted_runs, "time")
             )
         });
         let changing = (self.changing_runs > 0).then(|| {
             format!(
-                "in {}, it was missed until the default deadline, but the state still took new \
-                 values; set a deadline with Goal::within, and a run that misses it is a violation",
-                pluralize(self.changing_runs, "run")
+                "it was missed {} at the default deadline, but the state still took new values; \
+                 set a deadline with Goal::within, and a run that misses it is a violation",
+                pluralize(self.changing_runs, "time")
             )
         });
         exhausted.into_iter().chain(changing).reduce(|one, other| format!("{one}; {other}"))
