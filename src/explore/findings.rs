@@ -565,7 +565,7 @@ fn report<'a, S: Search<'a>>(
     if matches!(ended, SearchEnd::Exhausted) && findings.found.is_empty() {
         facts.caveats.extend(findings.liveness.covered.take().map(Note::Other));
         facts.caveats.extend(caveats(scenario, CheckedBy::Exploration));
-        if let Some(missed) = missed_by_livelock(scenario)
+        if let Some(missed) = missed_by_livelock(scenario, CheckedBy::Exploration)
             && !findings.became_quiescent
             && (1..states as u64).contains(&findings.quiescent)
             && !returns_to_quiescence(scenario, &path)

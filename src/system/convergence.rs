@@ -244,6 +244,10 @@ struct Continuation<'a> {
     streams: Vec<Option<Box<ChaCha8Rng>>>,
     queue: BinaryHeap<QueueEntry>,
     deferred: Deferred<Value>,
+    /// The timers that are due, but wait for a message, in the order in which they came due.
+    waiting: Vec<(NodeId, Value)>,
+    /// Whether timers wait as the scenario's timing assumptions say.
+    obeys_assumptions: bool,
     sequence: u64,
     now: u64,
     out: AnyOutbox,
@@ -269,6 +273,8 @@ impl<'a> Continuation<'a> {
             streams: vec![None; nodes.len()],
             queue: BinaryHeap::new(),
             deferred: Deferred::new(scenario.links),
+            waiting: Vec::new(),
+            obeys_assumptions: false,
             sequence: 0,
             now: 0,
             out: Outbox::new(nodes.len()),
@@ -311,6 +317,7 @@ impl<'a> Continuation<'a> {
     }
 
     fn run(&mut self, check: ConvergenceCheck<'_>) -> CheckResult {
+        self.obeys_assumptions = !check.is_former && !self.scenario.timing_assumptions.is_empty();
         let within = self.rules.within;
         let max_steps = if check.is_former { FORMER_MAX_STEPS } else { MAX_STEPS };
         while let Err(error) = (check.predicate)(&self.scenario.protocol, &self.nodes) {
@@ -363,7 +370,7 @@ impl<'a> Continuation<'a> {
             && self.scenario.other_guards_allow((input, subject), me, &|| self.world())
     }
 
-    /// Returns the global state for an input guard.
+    /// Returns the global state for an input guard or a timing assumption.
     fn world(&self) -> AnyWorld {
         let mut mail = vec![Mailbox::default(); self.nodes.len()];
         let mut insert = |to: NodeId, from, message: &Value| {
@@ -396,6 +403,7 @@ impl<'a> Continuation<'a> {
 
     fn set_timer(&mut self, me: NodeId, timer: &Value, delay: Option<Delay>) {
         self.timers[me.index()].retain(|(name, _)| name != timer);
+        self.waiting.retain(|(node, name)| (*node, name) != (me, timer));
         let delay = if self.scenario.is_certain_failure(&self.nodes[me].state, timer) {
             delay.map(|_| self.detection_delay().into())
         } else if self.scenario.is_fault_timer(timer) {
@@ -417,6 +425,19 @@ impl<'a> Continuation<'a> {
         }
     }
 
+    fn must_wait(&self, me: NodeId, timer: &Value) -> bool {
+        self.obeys_assumptions && self.world().holds_back(self.scenario, me, timer)
+    }
+
+    /// Removes the first waiting timer that can fire now.
+    fn take_released_timer(&mut self) -> Option<(NodeId, Value)> {
+        let can_fire = |(me, timer): &(NodeId, Value)| {
+            self.nodes[*me].has_set(timer) && !self.must_wait(*me, timer)
+        };
+        let index = self.waiting.iter().position(can_fire)?;
+        Some(self.waiting.remove(index))
+    }
+
     /// Processes the next event, and returns whether a handler was called, or the panic of that
     /// handler. Returns `None` if no event is due by `end`.
     fn next(&mut self, end: u64) -> Option<Result<bool, Reason>> {
@@ -428,6 +449,9 @@ impl<'a> Continuation<'a> {
         if let Some(index) = self.deferred.first_ready(can_receive) {
             let (me, from, message) = self.deferred.take(index);
             return Some(self.handle(me, Occurrence::Message { from, message }));
+        }
+        if let Some((me, timer)) = self.take_released_timer() {
+            return Some(self.handle(me, Occurrence::Timeout(timer)));
         }
         let Reverse((time, _, me, event)) = self.queue.pop()?;
         if time > end {
@@ -466,6 +490,10 @@ impl<'a> Continuation<'a> {
             ScheduledEvent::Fire { timer, seq } => {
                 let current = self.timers[me.index()].contains(&(timer.clone(), seq));
                 if !current || !node.has_set(&timer) {
+                    return Some(Ok(false));
+                }
+                if self.must_wait(me, &timer) {
+                    self.waiting.push((me, timer));
                     return Some(Ok(false));
                 }
                 Occurrence::Timeout(timer)

@@ -10,7 +10,7 @@ use crate::scenario::{InvariantKind, MonitorState, RefinementKind, Scenario};
 use crate::system::refinement::is_safety_only;
 use crate::system::search_state::initial_monitors;
 use crate::system::search_tree::{ReachedBy, SearchTree};
-use crate::system::untyped::{AnyScenario, AnyStep};
+use crate::system::untyped::{AnyInvariant, AnyScenario, AnyStep};
 use crate::system::{CheckedBy, SearchState, Start};
 
 /// Tracks the monitors that are still in their initial state, by index among the history
@@ -151,9 +151,14 @@ pub(crate) fn caveats(scenario: &AnyScenario, by: CheckedBy) -> Vec<Note> {
     caveats
 }
 
-/// Names what a check has not reached if messages never stop, and an invariant needs them to.
-pub(crate) fn missed_by_livelock(scenario: &AnyScenario) -> Option<String> {
-    let name = scenario.invariants.iter().find(|one| one.kind() == InvariantKind::Quiescent)?.name;
+/// Names what a check has not reached if messages never stop, and an invariant needs them to. A
+/// simulated run can check `converges` at its end instead.
+pub(crate) fn missed_by_livelock(scenario: &AnyScenario, by: CheckedBy) -> Option<String> {
+    let needs_quiescence = |invariant: &&AnyInvariant| match invariant.convergence_rules() {
+        Some(rules) => by == CheckedBy::Exploration && !rules.loses_all(scenario),
+        None => invariant.kind() == InvariantKind::Quiescent,
+    };
+    let name = scenario.invariants.iter().find(needs_quiescence)?.name;
     Some(format!("a quiescent state after a delivery, where `{name}` is checked (a livelock?)"))
 }
 

@@ -483,7 +483,8 @@ impl CampaignTotals {
         }
         if results.quiet > 0 && results.tally.delivered > 0 && !results.came_to_rest {
             missing.extend(
-                missed_by_livelock(scenario).filter(|_| campaign.checks_quiescence(scenario)),
+                missed_by_livelock(scenario, CheckedBy::Simulation)
+                    .filter(|_| campaign.checks_quiescence(scenario)),
             );
         }
         let only = campaign.only.as_deref();

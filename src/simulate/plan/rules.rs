@@ -29,6 +29,9 @@ pub struct PlanRules {
     /// Whether a timing assumption also makes a timer wait for a message to a node that is down.
     #[serde(skip_serializing_if = "is_default")]
     pub(crate) waits_for_down_nodes: bool,
+    /// Whether a node's timers may overtake each other when a timing assumption releases them.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(crate) polls_in_any_order: bool,
 }
 
 impl PlanRules {
@@ -40,5 +43,6 @@ impl PlanRules {
         skips_prefix: true,
         strict_deadline: true,
         waits_for_down_nodes: true,
+        polls_in_any_order: true,
     };
 }

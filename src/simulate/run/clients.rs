@@ -1,6 +1,6 @@
 //! The clients of a run: when they send, retry and give up requests.
 
-use crate::protocol::{ClientId, NodeId, Span};
+use crate::protocol::{ClientId, Node, NodeId, Span};
 use crate::scenario::clients::ClientRule;
 use crate::simulate::plan::idle::SHORTEST_GAP;
 use crate::simulate::run::event_queue::SimEvent;
@@ -73,14 +73,6 @@ impl Clients {
         }
     }
 
-    /// Whether every client has found that it has no further request.
-    pub(super) fn are_done(&self) -> bool {
-        match &self.sessions {
-            Some(sessions) => sessions.are_done(),
-            None => self.cursors.iter().all(|cursor| cursor.is_done),
-        }
-    }
-
     /// Called after a tick, which may change what an input guard allows.
     pub(super) fn forget_refusals(&mut self) {
         self.cursors.iter_mut().for_each(|cursor| cursor.refused = None);
@@ -132,6 +124,30 @@ impl Run<'_> {
             None => (cursor.request, cursor.accepted_at) = (request, is_open.then_some(self.now)),
         }
         self.think(client);
+    }
+
+    /// Whether the clients have found that they have no further request. The reports of a failure
+    /// detector are no requests.
+    pub(super) fn are_clients_done(&self) -> bool {
+        if let Some(sessions) = &self.clients.sessions {
+            return sessions.are_done();
+        }
+        let cursors = &self.clients.cursors;
+        let has_no_request = |client: usize| cursors[client].is_done || self.is_detector(client);
+        cursors.iter().any(|cursor| cursor.is_done) && (0..cursors.len()).all(has_no_request)
+    }
+
+    /// Whether a client's script only reports that nodes are down.
+    fn is_detector(&self, client: usize) -> bool {
+        let (scenario, nodes) = (self.scenario, self.cluster.world(&[]).nodes);
+        let is_report = |input| {
+            scenario.node_ids().zip(&nodes).any(|(subject, node)| {
+                scenario.is_report(input, subject, &Node { up: false, ..Node::clone(node) })
+            })
+        };
+        let script = scenario.scripts.get(client);
+        !scenario.simulation.generates_requests()
+            && script.is_some_and(|script| script.inputs.iter().all(|(_, input)| is_report(input)))
     }
 
     /// Called when faults stop.

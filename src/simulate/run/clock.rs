@@ -18,6 +18,8 @@ pub(crate) struct Clock {
     drift: i64,
     /// The length of a tick in microseconds.
     tick: u64,
+    /// The ticks that had passed when the run began.
+    pub(super) origin: u64,
     /// How many ticks the clock may lag and lead true time.
     bounds: (u64, u64),
     /// Finished and ongoing corrections.
@@ -60,6 +62,7 @@ impl Clock {
             offset: error.map_or(0, |error| error.offset),
             drift: error.map_or(0, |error| error.drift),
             tick: scenario.clocks.tick.as_micros().max(1),
+            origin: 0,
             bounds: (max_skew / 2, max_skew - max_skew / 2),
             smears: Vec::new(),
             stuck: (0, 0),
@@ -71,7 +74,7 @@ impl Clock {
         let local = u64::try_from(self.unbounded(now)).unwrap_or(0) / self.tick;
         let exact = now / self.tick;
         let (behind, ahead) = self.bounds;
-        local.clamp(exact.saturating_sub(behind), exact + ahead).max(before)
+        (self.origin + local.clamp(exact.saturating_sub(behind), exact + ahead)).max(before)
     }
 
     /// Returns a time before which the reading stays that of `now`, unless a fault begins or ends.

@@ -171,7 +171,7 @@ impl Run<'_> {
         let half_time = self.now.saturating_sub(self.deadline.length.as_micros() / 2);
         if !self.may_doubt() {
             None
-        } else if self.scenario.has_progress_event() && has_clients && self.clients.are_done() {
+        } else if self.scenario.has_progress_event() && has_clients && self.are_clients_done() {
             Some(Doubt::NoRequestLeft)
         } else {
             let novelty = self.deadline.novelty.as_ref()?;

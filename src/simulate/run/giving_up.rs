@@ -43,6 +43,10 @@ impl Run<'_> {
     /// request would make the run miss its progress goal.
     pub(super) fn is_overdue(&self, client: ClientId, since: u64) -> bool {
         let timeout = match self.wait_of(client) {
+            // Such a run has no recovery phase, for which the client could save its next request.
+            Wait::Over if self.scenario.simulation.progress.is_none() => {
+                return !self.scenario.runs_programs();
+            }
             Wait::Over => self.deadline.length / 4,
             // Such a request is more likely just slow.
             Wait::UntilTimeout => self.recovery_time() / 2,

@@ -17,6 +17,15 @@ use crate::util::random::chance;
 
 /// After faults stop, this many round trips fit in the shortest timeout.
 const ROUND_TRIPS: u64 = 4;
+/// This many fit in the user's deadline for the progress goal.
+const ROUND_TRIPS_PER_DEADLINE: u64 = 50;
+
+/// Whether the cluster knows already that a message is in flight.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Enqueued {
+    Yes,
+    No,
+}
 
 /// The rules of a run's links, and what the event queue does not say of the messages in flight.
 pub(super) struct RunNetwork<'a> {
@@ -91,9 +100,13 @@ impl<'a> RunNetwork<'a> {
 impl Run<'_> {
     /// Returns the longest time that a message takes once the latency is limited.
     fn latency_limit(&self) -> u64 {
-        let fitted = self.network.shortest_timeout / (2 * ROUND_TRIPS);
-        let given = self.scenario.simulation.recovery_latency;
-        given.map_or(fitted, Span::as_micros).max(1)
+        let config = &self.scenario.simulation;
+        let mut fitted = self.network.shortest_timeout / (2 * ROUND_TRIPS);
+        if config.progress.is_some() && !self.scenario.waits_for_slow_runs() {
+            let deadline = config.progress_timeout().as_micros();
+            fitted = fitted.min(deadline / (2 * ROUND_TRIPS_PER_DEADLINE));
+        }
+        config.recovery_latency.map_or(fitted, Span::as_micros).max(1)
     }
 
     /// Called when faults stop. The messages in flight keep their order.
@@ -121,6 +134,11 @@ impl Run<'_> {
     /// Sends a message. It arrives after a random latency, or is lost or duplicated.
     #[inline]
     pub(super) fn send(&mut self, from: NodeId, to: NodeId, slot: u32) {
+        self.transmit(from, to, slot, Enqueued::No);
+    }
+
+    #[inline(always)]
+    pub(super) fn transmit(&mut self, from: NodeId, to: NodeId, slot: u32, enqueued: Enqueued) {
         let Trip { delivery, delay, duplicate } = if self.network.router.is_some() {
             self.routed_trip(from, to)
         } else {
@@ -129,7 +147,7 @@ impl Run<'_> {
         if self.network.connections.is_some() {
             self.record_segment(from, to, slot);
         }
-        if self.network.tracks_in_flight {
+        if self.network.tracks_in_flight && enqueued == Enqueued::No {
             self.cluster.enqueue(to, from, slot);
         }
         match duplicate {

@@ -5,10 +5,11 @@ use crate::scenario::clients::ClientRule;
 use crate::simulate::run::Run;
 use crate::simulate::run::clients::ClientPosition;
 use crate::simulate::run::event_queue::SimEvent;
+use crate::simulate::run::network::Enqueued;
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::AnyStep;
 use crate::system::untyped::numbered_cluster::{LastChange, StepResult};
-use crate::util::random::exponential;
+use crate::util::random::{below, exponential};
 
 impl Run<'_> {
     /// Takes the steps, and schedules all that follows them.
@@ -33,18 +34,32 @@ impl Run<'_> {
         self.output.answers.clear();
         self.cluster.replace_chooser(random);
 
+        let slowest = self.slowest_clock();
+        for clock in self.nodes.iter_mut().filter_map(|node| node.clock.as_mut()) {
+            clock.origin = slowest;
+        }
+
         self.schedule_faults();
-        self.schedule_in_flight(in_flight, &[]);
+        for (from, to, slot) in in_flight {
+            self.transmit(from, to, slot, Enqueued::Yes);
+        }
         self.schedule_restarts();
         self.scenario.node_ids().for_each(|node| self.pace_faults(node));
         for (client, position) in (0..=u8::MAX).map(ClientId).zip(clients) {
-            self.count_accepted(client, position.request + u32::from(position.is_open));
+            let sent = position.request + u32::from(position.is_open);
+            self.count_accepted(client, sent);
+            // The retry of a generated request may be another input, so the client gives it up.
+            let gives_up = self.clients.rule == ClientRule::Retries
+                && self.scenario.simulation.generates_requests();
+            let position =
+                if gives_up { ClientPosition { request: sent, is_open: false } } else { position };
             let request = self.position(client, position.request);
             self.resume_client(client, ClientPosition { request, ..position });
         }
         // As in a search, the state constraint does not apply to the prefix.
         self.output.outside_constraint = false;
         self.check_invariants(LastChange::Anything);
+        self.duplicate_sent();
         if self.network.has_tcp {
             self.require_handshakes();
         }
@@ -69,15 +84,14 @@ impl Run<'_> {
         }
     }
 
-    /// Lets the nodes that are down restart at a random time, unless they stay down.
+    /// Picks the nodes that stay down. The others restart at a random time.
     fn schedule_restarts(&mut self) {
-        let mut staying_down = self.scenario.staying_down_after_prefix();
-        for node in self.scenario.node_ids() {
-            if self.nodes[node.index()].up {
-                continue;
-            }
+        let mut staying_down = u64::from(self.scenario.staying_down_after_prefix());
+        let down = self.scenario.node_ids().filter(|node| !self.nodes[node.index()].up);
+        let down = Vec::from_iter(down);
+        for (index, &node) in down.iter().enumerate() {
             self.nodes[node.index()].down += 1;
-            if staying_down > 0 {
+            if below(&mut self.stream, (down.len() - index) as u64) < staying_down {
                 staying_down -= 1;
                 self.faults.lost_in_prefix.push(node);
             } else {

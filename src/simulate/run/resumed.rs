@@ -235,12 +235,11 @@ impl Run<'_> {
     /// Schedules the faults, the messages in flight and the clients.
     fn take_over(&mut self, in_flight: InFlight, clients: &[ClientPosition]) {
         // Ticks that were chosen by hand have taken no time.
-        let slowest = self.scenario.node_ids().filter_map(|node| self.cluster.clock(node)).min();
-        self.now = self.now.max((self.scenario.clocks.tick * slowest.unwrap_or(0)).as_micros());
+        self.now = self.now.max((self.scenario.clocks.tick * self.slowest_clock()).as_micros());
         self.network.loses_when_down = may_lose(self.scenario);
 
         self.schedule_faults();
-        self.schedule_in_flight(in_flight, &self.plan.faults);
+        self.schedule_in_flight(in_flight);
         self.clients.random.iter_mut().for_each(RandomClients::use_all_inputs);
         for (client, position) in (0..self.clients.cursors.len()).zip(clients) {
             self.resume_client(ClientId(client as u8), *position);
@@ -256,13 +255,17 @@ impl Run<'_> {
         }
     }
 
-    /// Sends messages on their way, unless one of the `faults` cuts their link.
-    pub(super) fn schedule_in_flight(&mut self, in_flight: InFlight, faults: &[TimedFault]) {
+    pub(super) fn slowest_clock(&self) -> u64 {
+        self.scenario.node_ids().filter_map(|node| self.cluster.clock(node)).min().unwrap_or(0)
+    }
+
+    /// Sends messages on their way, unless a fault cuts their link.
+    fn schedule_in_flight(&mut self, in_flight: InFlight) {
         for (from, to, slot) in in_flight {
             if self.network.connections.is_some() {
                 self.record_segment(from, to, slot);
             }
-            let is_cut = faults.iter().any(|timed| timed.fault.cuts(from, to));
+            let is_cut = self.plan.faults.iter().any(|timed| timed.fault.cuts(from, to));
             let delivery = if is_cut { Delivery::Cut } else { Delivery::Arrives };
             let delay = self.travel_time(from, to);
             self.schedule_arrival(from, to, slot, delivery, delay);

@@ -17,6 +17,14 @@ struct TimerSlot {
     set: Option<(u64, u64)>,
     /// The time and sequence number of its queued event.
     pending: Option<(u64, u64)>,
+    /// The first deadline of this setting, if the timer has had to wait since.
+    overdue_since: Option<u64>,
+}
+
+impl TimerSlot {
+    fn first_deadline(&self) -> Option<u64> {
+        self.set.map(|(at, _)| self.overdue_since.unwrap_or(at))
+    }
 }
 
 /// What to do when a timer's event comes due.
@@ -39,12 +47,33 @@ impl NodeTimers {
             self.slots.resize(index + 1, TimerSlot::default());
         }
         let slot = &mut self.slots[index];
-        slot.set = Some((at, seq));
+        (slot.set, slot.overdue_since) = (Some((at, seq)), None);
         let is_queued = slot.pending.is_some_and(|pending| pending <= (at, seq));
         if !is_queued {
             slot.pending = slot.set;
         }
         !is_queued
+    }
+
+    /// Like [`set`](Self::set), for a timer that is due but has to wait.
+    #[must_use]
+    pub(in crate::simulate) fn delay(&mut self, timer: u32, at: u64, seq: u64) -> bool {
+        let first = self.slots.get(timer as usize).and_then(TimerSlot::first_deadline);
+        let needs_event = self.set(timer, at, seq);
+        self.slots[timer as usize].overdue_since = first;
+        needs_event
+    }
+
+    /// Returns the delayed timers that came due before `timer`, each with its sequence number.
+    pub(in crate::simulate) fn delayed_before(
+        &self,
+        timer: u32,
+    ) -> impl Iterator<Item = (u32, u64)> {
+        let own = self.slots[timer as usize].first_deadline();
+        (0..).zip(&self.slots).filter_map(move |(other, slot)| {
+            let (since, (_, seq)) = (slot.overdue_since?, slot.set?);
+            (Some(since) < own).then_some((other, seq))
+        })
     }
 
     /// Cancels a timer.

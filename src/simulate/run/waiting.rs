@@ -48,6 +48,23 @@ impl Run<'_> {
         false
     }
 
+    /// Schedules the next poll of a timer that has to wait.
+    pub(super) fn delay_timer(&mut self, node: NodeId, timer: u32, at: u64) {
+        let seq = self.queue.next_seq();
+        if self.nodes[node.index()].timers.delay(timer, at, seq) {
+            self.queue.push_with_seq(at, seq, SimEvent::Fire { node, timer });
+        }
+    }
+
+    /// Returns a timer that came due before `timer`, and only waits for its poll, with its sequence number.
+    pub(super) fn released_before(&self, node: NodeId, timer: u32) -> Option<(u32, u64)> {
+        if self.plan.rules.polls_in_any_order || self.programs.is_some() {
+            return None;
+        }
+        let mut earlier = self.nodes[node.index()].timers.delayed_before(timer);
+        earlier.find(|(other, _)| !self.is_timer_blocked(node, *other))
+    }
+
     /// Schedules the first poll of each waiting timer that is not in the past.
     fn wake_timers(&mut self) {
         let (mut waiting, interval) = (std::mem::take(&mut self.waiting), self.poll_interval());
@@ -56,7 +73,7 @@ impl Run<'_> {
         waiting.shared_sort_by_key(|waiting| Reverse(waiting.next_poll));
         for WaitingTimer { node, timer, next_poll } in waiting.drain(..) {
             let skipped = self.now.saturating_sub(next_poll).next_multiple_of(interval);
-            self.schedule_timer(node, timer, next_poll + skipped);
+            self.delay_timer(node, timer, next_poll + skipped);
         }
         self.waiting = waiting;
     }

@@ -204,7 +204,7 @@ fn a_pass_with_too_few_runs_says_so() {
 }
 
 #[test]
-fn runs_are_spread_over_threads_except_in_a_quick_check() {
+fn runs_are_spread_over_threads() {
     let threads_of = |bound, threads| {
         let others = Arc::new(Mutex::new(None::<ThreadId>));
         let (caller, seen) = (current().id(), Arc::clone(&others));
@@ -218,7 +218,8 @@ fn runs_are_spread_over_threads_except_in_a_quick_check() {
         others.lock().unwrap().take()
     };
     assert_eq!(threads_of(TimerBound::Any, 1), None);
-    assert_eq!(threads_of(TimerBound::Times(1), 2), None);
+    // This is proved, but with a stand-in for `sample`.
+    assert_ne!(threads_of(TimerBound::Times(1), 2), None);
     assert_ne!(threads_of(TimerBound::Any, 2), None);
 }
 

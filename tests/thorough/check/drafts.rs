@@ -182,7 +182,11 @@ fn progress_may_wait_for_a_slow_timer_and_a_stall_is_still_found() {
     let impatient = draft(1.s(), 60.s()).simulation(unfitted().progress(swept));
     impatient.simulate(20, 1).assert_violates("swept");
 
-    let stuck = with_goal(Goal::event("never", "Nothing.", |_| false)).simulate(1, 1);
+    // The number of sweeps grows, so only a deadline decides.
+    let never = Goal::event("never", "Nothing.", |_| false);
+    let verdict = with_goal(never.clone()).simulate(1, 1).verdict;
+    assert!(matches!(verdict, Verdict::Inconclusive { .. }), "{verdict}");
+    let stuck = with_goal(never.within(1200.s())).simulate(1, 1);
     let file = stuck.assert_violates("never");
     assert!(file.reason.contains("1200s"), "{}", file.reason);
     assert_eq!(file.run.as_ref().expect("a stalled run").later, StallKind::Stuck);

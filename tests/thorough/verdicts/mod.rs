@@ -3,6 +3,7 @@
 mod clients;
 mod confirmed;
 mod converges;
+mod crossings;
 mod faults;
 mod forms;
 mod many_clients;

@@ -41,7 +41,7 @@ fn a_file_without_settings_takes_those_of_the_scenario() {
     let once = SimulationConfig::default().repeats(false);
     let folder = saved(&buggy.simulation(once.clone()).check(), "once");
     assert_fixed(&folder, &[fixed.clone().simulation(once)]);
-    assert_still_violates(&folder, fixed);
+    assert_still_violates(&folder, fixed.simulation(SimulationConfig::default().repeats(true)));
 }
 
 #[test]
@@ -113,7 +113,8 @@ fn each_file_gets_the_default_check_with_its_own_settings() {
     let scenario = |renumbers| Jobs { renumbers }.draft().simulation(ran.clone());
     let once = Jobs { renumbers: true }.draft().check_using(&budget(1.0).repeats(false));
     let folder = saved(&once, "once");
-    let never = SimulationConfig::default().progress(Goal::event("ran", "Never.", |_| false));
+    let never = Goal::event("ran", "Never.", |_| false).within(20.s());
+    let never = SimulationConfig::default().progress(never);
     let stalling = edited(scenario(false).simulation(never), |it| it.invariants = Vec::new());
     let stalled = stalling.simulate_using(&SimulationOptions::new(1, 1).shrink_tries(0));
     stalled.assert_violates("ran").save(&folder.path().join("stall.json")).unwrap();

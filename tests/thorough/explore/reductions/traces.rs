@@ -52,7 +52,8 @@ fn one_file(config: SimulationConfig<File>) -> Scenario<File> {
 #[test]
 fn a_simulated_client_skips_no_request() {
     let config = SimulationConfig::default;
-    let scripted = one_file(config()).client([true, false].map(|input| (To::Any, input)));
+    let script = [true, false].map(|input| (To::Any, input));
+    let scripted = one_file(config().repeats(true)).client(script);
     let generated = one_file(config().clients(1, |_, _, number| Some((To::Any, number == 0))));
     for scenario in [scripted, generated] {
         assert_eq!(scenario.simulate(50, 1).assert_violates("no-panic").length(), 27);
