@@ -132,7 +132,7 @@ impl<P: Protocol> World<P> {
         let assumptions = &scenario.timing_assumptions;
         let blocks = |&rule: &usize| {
             scenario.is_held_back(rule, timer)
-                && (self.awaits_in_flight(scenario, rule, me)
+                && (self.awaits_in_flight(scenario, (rule, me), |node| node.up)
                     || self.awaits_buffered(scenario, rule, me, Buffers::Unread))
         };
         (0..assumptions.len()).find(blocks).map(|rule| assumptions[rule].description)
@@ -147,15 +147,37 @@ impl<P: Protocol> World<P> {
             })
     }
 
-    /// Returns whether the timing assumption at index `rule` makes `me` wait for a message in
-    /// flight to a node that is up.
-    fn awaits_in_flight(&self, scenario: &Scenario<P>, rule: usize, me: NodeId) -> bool {
-        self.mail.iter().enumerate().filter(|(to, _)| self.nodes[*to].up).any(|(to, mailbox)| {
-            mailbox.envelopes().iter().any(|Envelope { from, message }| {
-                let in_flight = InFlightRef { from: *from, to: NodeId::at(to), message };
-                scenario.awaits(rule, me, &in_flight)
+    /// Returns whether a timer of a stall of format 1 waits for a message to a node that is down.
+    pub(crate) fn awaited_a_down_node(
+        &self,
+        scenario: &Scenario<P>,
+        me: NodeId,
+        timer: &P::Timer,
+    ) -> bool {
+        let may_return = scenario.faults.restarts > 0 || scenario.faults.wipes > 0;
+        (may_return || !scenario.has_revised_tcp())
+            && (0..scenario.timing_assumptions.len()).any(|rule| {
+                scenario.is_held_back(rule, timer)
+                    && self.awaits_in_flight(scenario, (rule, me), |node| !node.up)
             })
-        })
+    }
+
+    /// Returns whether the timing assumption at index `rule` makes `me` wait for a message in
+    /// flight to a node that `counts`.
+    fn awaits_in_flight(
+        &self,
+        scenario: &Scenario<P>,
+        (rule, me): (usize, NodeId),
+        counts: impl Fn(&Node<P>) -> bool,
+    ) -> bool {
+        self.mail.iter().enumerate().filter(|(to, _)| counts(&self.nodes[*to])).any(
+            |(to, mailbox)| {
+                mailbox.envelopes().iter().any(|Envelope { from, message }| {
+                    let in_flight = InFlightRef { from: *from, to: NodeId::at(to), message };
+                    scenario.awaits(rule, me, &in_flight)
+                })
+            },
+        )
     }
 
     /// Like [`Self::awaits_in_flight`], for the messages in the buffers of connections.

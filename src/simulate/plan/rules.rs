@@ -26,6 +26,9 @@ pub struct PlanRules {
     /// its clients have no request left.
     #[serde(skip_serializing_if = "is_default")]
     pub(crate) strict_deadline: bool,
+    /// Whether a timing assumption also makes a timer wait for a message to a node that is down.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(crate) waits_for_down_nodes: bool,
 }
 
 impl PlanRules {
@@ -36,5 +39,6 @@ impl PlanRules {
         gives_up_after_any_fault: true,
         skips_prefix: true,
         strict_deadline: true,
+        waits_for_down_nodes: true,
     };
 }

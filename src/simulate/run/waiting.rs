@@ -22,6 +22,11 @@ impl Run<'_> {
         if self.traits.has_tail && self.in_fault_phase { 10_000 } else { 1_000 }
     }
 
+    /// Whether a timing assumption keeps a timer from firing.
+    pub(super) fn is_timer_blocked(&self, node: NodeId, timer: u32) -> bool {
+        self.cluster.is_timer_blocked(node, timer, self.plan.rules.waits_for_down_nodes)
+    }
+
     /// Sets `event` aside if it is a timer that must wait, and returns whether it did. Any other event
     /// wakes the timers that wait.
     #[inline(never)]
@@ -31,7 +36,7 @@ impl Run<'_> {
             && !self.is_suspended(node)
             && !self.has_audit()
             && !(self.network.has_tcp && self.cluster.connection_work(node, timer).is_some())
-            && self.cluster.is_timer_blocked(node, timer)
+            && self.is_timer_blocked(node, timer)
         {
             let next_poll = self.now + self.poll_interval();
             self.waiting.push(WaitingTimer { node, timer, next_poll });

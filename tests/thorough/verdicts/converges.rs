@@ -3,6 +3,7 @@
 use splitbrain::report::PropertyStatus;
 use splitbrain::testing::assert_reproduces;
 
+use super::faults::assert_as_recorded;
 use super::*;
 
 /// Copies a value to the other node, once.
@@ -186,4 +187,11 @@ fn round_trips_fit_in_the_timeout_and_the_deadline() {
         impatient(millis, true, within).explore().assert_holds();
         impatient(millis, false, within).explore().assert_violates("answered");
     }
+}
+
+#[test]
+fn an_old_file_keeps_its_latency_and_its_limit() {
+    assert_as_recorded(include_str!("format1/latency.json"), &impatient(5, true, 1.s()));
+    let polling = boots(Boot { least: 30, most: 31, polls: true }, 60.s());
+    assert_as_recorded(include_str!("format1/step-limit.json"), &polling);
 }

@@ -1,6 +1,7 @@
 //! Only stated faults occur, and lasting ones obey their numbers.
 
 use splitbrain::simulate::FaultKinds;
+use splitbrain::testing::assert_reproduces;
 
 use super::*;
 
@@ -221,6 +222,25 @@ fn a_timer_does_not_wait_for_a_dead_node() {
 #[test]
 fn a_timer_waits_for_a_live_node() {
     assert_not_accused(check(&failover(Faults::NONE)));
+}
+
+#[test]
+fn a_timer_of_an_old_stall_still_waits_for_a_dead_node() {
+    let mut scenario = failover(Faults { crashes: 1, ..Faults::NONE });
+    scenario.invariants.clear();
+    let led = Goal::nodes("led", "", |_, nodes: &Nodes<Failover>| nodes[0].up || nodes[1].state);
+    let scenario = scenario.simulation(progress(led.within(10.s())));
+
+    assert_as_recorded(include_str!("format1/waiting-timer.json"), &scenario);
+    sample(&scenario, 200).assert_holds();
+}
+
+/// Replays the text of a file, which must fail as it has recorded.
+#[track_caller]
+pub(super) fn assert_as_recorded<P: Saved>(text: &str, scenario: &Scenario<P>) {
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::write(folder.path().join("old.json"), text).unwrap();
+    assert_reproduces(folder.path(), std::slice::from_ref(scenario));
 }
 
 /// n0 waits until `acks` of its peers have answered.

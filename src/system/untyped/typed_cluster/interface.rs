@@ -284,9 +284,10 @@ impl<P: Protocol> Cluster for TypedCluster<'_, P> {
         Arc::make_mut(&mut self.world.mail[to.index()]).insert(self.scenario.links, from, message);
     }
 
-    fn is_timer_blocked(&self, me: NodeId, timer: u32) -> bool {
+    fn is_timer_blocked(&self, me: NodeId, timer: u32, waits_for_down_nodes: bool) -> bool {
         let timer = self.timers[me.index()].name(timer);
         self.world.holds_back(self.scenario, me, timer)
+            || waits_for_down_nodes && self.world.awaited_a_down_node(self.scenario, me, timer)
     }
 
     fn is_fault_timer(&self, me: NodeId, timer: u32) -> bool {
