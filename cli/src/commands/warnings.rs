@@ -38,8 +38,6 @@ fn other_effect(
     let stay_down = |faults: Faults| faults.crashes.saturating_sub(faults.restarts);
     if stay_down(given.faults) != stay_down(other.faults) {
         Some("decides whether nodes may stay down after faults stop")
-    } else if given.faults.wipes != other.faults.wipes {
-        Some("limits the disks that a run loses")
     } else if given.faults != other.faults && IgnoredBound::between(&given, &other).is_none() {
         Some("enables a fault")
     } else {

@@ -81,7 +81,7 @@ fn a_parameter_that_does_not_limit_runs_gets_a_warning_even_at_its_default() {
         ("raft --set-links 0", 1),
         ("lock --ticks 2", 1),
         ("token_ring --restarts 0 --no-shrink", 1),
-        ("raft --wipes 1 --no-shrink", 1),
+        ("raft --wipes 1 --no-shrink", 0),
         ("chain --suspect-tail 1 --no-shrink", 0),
         ("raft --nodes 3 --check-quorum 0 --set-links 1", 0),
         ("lock --lease 8 --skew 2 --clients 3", 0),

@@ -20,7 +20,8 @@
 //! **How the assumption is modelled.** Exploration normally lets timers fire at any time. The
 //! scenario declares the weakest timing assumption under which a timeout implies a crash: the
 //! `Answer` timer never fires at a node while an `Election` from it, or an `Answer` to it, is in
-//! flight. Every verdict prints this. Links are FIFO, and only messages to crashed nodes are lost.
+//! flight. No timer waits for a node that is down, so a state constraint rules out that one gets the
+//! `Election` later, after a restart. Every verdict prints this. Links are FIFO, and only messages to crashed nodes are lost.
 //! The `Coordinator` timer needs no assumption, because firing early only causes an extra election.
 //! Simulation follows the same rule, and omits message loss and partitions, which contradict
 //! bounded delay. Paused nodes may delay everyone but do not affect safety.

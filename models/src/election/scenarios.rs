@@ -5,7 +5,7 @@ use splitbrain::internal::ListParameter;
 use splitbrain::internal::tables::{applicable, model, parameters, scenarios};
 use splitbrain::play::Highlights;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
-use splitbrain::{Faults, Goal, Links, Node, NodeId, Scenario, To, Units};
+use splitbrain::{Faults, Goal, Links, Node, NodeId, Scenario, To, Units, World};
 
 use super::bugs::BUGS;
 use super::bully::Timer;
@@ -253,6 +253,15 @@ fn bully(scenario: Scenario<Election>, request: &ScenarioRequest<'_>) -> Scenari
     if request.get("synchrony") == 0 {
         return scenario;
     }
+
+    // No timer waits for a node that is down, so a late restart could still receive its `Election`.
+    let may_be_late = request.get("restarts") > 0
+        && !is_simulation(request)
+        && scenario.protocol.bug != Some(Bug::BullyFalseTimeout);
+    let scenario = match may_be_late {
+        true => scenario.constraint("no `Election` is on its way when its sender wins", is_timely),
+        false => scenario,
+    };
     scenario.timers_wait_for(
         "`Answer` never fires at a node while an `Election` it sent or an `Answer` to it is on its \
          way",
@@ -265,6 +274,18 @@ fn bully(scenario: Scenario<Election>, request: &ScenarioRequest<'_>) -> Scenari
             | Message::Randomized(_) => false,
         },
     )
+}
+
+/// Returns whether no link has an `Election` in front of a `Coordinator`.
+fn is_timely(_: &Election, world: &World<Election>) -> bool {
+    world.mail.iter().all(|mailbox| {
+        let envelopes = mailbox.envelopes();
+        envelopes.iter().enumerate().all(|(index, last)| {
+            let mut earlier = envelopes[..index].iter().filter(|it| it.from == last.from);
+            last.message != bully::Message::Coordinator.into()
+                || earlier.all(|it| it.message != bully::Message::Election.into())
+        })
+    })
 }
 
 /// Adds FIFO links and a bound on rounds. Simulations need no bound.

@@ -17,7 +17,7 @@ fn scenario(name: &str, settings: Settings<'_>) -> Scenario<Election> {
 #[test]
 fn small_scenarios_hold_with_four_nodes() {
     let table: [(&str, Settings<'_>, (usize, u64, u32)); 3] = [
-        ("bully", &[("nodes", 4)], (48_190, 220_199, 32)),
+        ("bully", &[("nodes", 4)], (84_682, 396_522, 38)),
         ("ring", &[("nodes", 4), ("callers", 4)], (8_766, 26_514, 39)),
         ("randomized", &[("nodes", 4), ("callers", 4)], (14_095, 29_432, 36)),
     ];

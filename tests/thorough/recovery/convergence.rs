@@ -87,6 +87,11 @@ fn scenario(retries: bool) -> Scenario<Caller> {
         }))
 }
 
+fn despite_loss(mut scenario: Scenario<Caller>) -> Scenario<Caller> {
+    scenario.invariants = scenario.invariants.into_iter().map(Invariant::despite_loss).collect();
+    scenario
+}
+
 /// Explores with both searches, which must agree.
 fn explore_and_compare<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> {
     let (plain, packed) = explore_both(scenario, &Limits::default());
@@ -97,13 +102,13 @@ fn explore_and_compare<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> {
 
 #[test]
 fn a_caller_that_retries_converges_despite_any_loss() {
-    let found = explore_and_compare(&scenario(true));
+    let found = explore_and_compare(&despite_loss(scenario(true)));
     assert!(matches!(found.verdict, Verdict::Holds { .. }), "{}", found.verdict);
 }
 
 #[test]
 fn a_caller_that_does_not_retry_is_left_waiting() {
-    let found = explore_and_compare(&scenario(false));
+    let found = explore_and_compare(&despite_loss(scenario(false)));
     let first = &found.found[0];
     assert_eq!((first.invariant.as_str(), first.trace.len()), ("answered", 1), "one step: it asks");
     pin(&first.reason);
@@ -256,20 +261,21 @@ impl Protocol for Counting {
 }
 
 #[test]
-fn a_continuation_runs_for_twenty_thousand_events() {
+fn a_continuation_runs_for_two_hundred_thousand_events() {
     let explored = |last| {
         let scenario = Scenario::new("counting", Counting { last }, 1)
             .timer("counts", |_| true, splitbrain::settings::TimerBound::Times(1))
             .invariant(Invariant::converges(
                 "ends",
                 "It comes to the last.",
-                60.s(),
+                600.s(),
                 |protocol, nodes| require(nodes[0].state >= protocol.last, "it counts"),
             ));
         run_search(&scenario, &Limits::default())
     };
-    let found = explored(20_000);
+    let found = explored(200_000);
     assert!(matches!(found.verdict, Verdict::Holds { .. }), "{}", found.verdict);
-    let found = explored(20_001);
-    pin(&found.found[0].reason);
+    let found = explored(200_001);
+    assert!(found.found.is_empty());
+    assert!(matches!(found.verdict, Verdict::Inconclusive { .. }), "{}", found.verdict);
 }

@@ -131,7 +131,7 @@ fn waiting() -> Scenario<Sender> {
 }
 
 #[test]
-fn a_message_to_a_permanently_crashed_node_is_not_lost_for_a_progress_goal() {
+fn a_message_to_a_permanently_crashed_node_is_not_lost_and_holds_back_no_timer() {
     let gives_up = Goal::<Sender>::nodes("gives-up", "n0 gives up.", |_, nodes| nodes[0].state);
     let scenario = waiting().simulation(SimulationConfig::default().progress(gives_up));
     let plan = Plan::fault_free(2.s()).fault(1.ms(), TimedFault::FOREVER, Fault::Crash(NodeId(1)));
@@ -139,20 +139,7 @@ fn a_message_to_a_permanently_crashed_node_is_not_lost_for_a_progress_goal() {
 
     let crash = Faults { crashes: 1, ..Faults::NONE };
     let scenario = scenario.may_crash([NodeId(1)]).faults(crash);
-    pin_panic(|| scenario.simulate(200, 1).assert_holds());
-    scenario
-        .faults(Faults { drops: 1, ..crash })
-        .lost_only_when_down()
-        .simulate(200, 1)
-        .assert_holds();
-}
-
-#[test]
-fn a_timer_that_may_wait_for_a_permanently_crashed_node_is_noted() {
-    let notes =
-        |drops| explored_notes(&waiting().faults(Faults { crashes: 1, drops, ..Faults::NONE }));
-    pin(&notes(0));
-    pin(&notes(1));
+    scenario.simulate(200, 1).assert_holds();
 }
 
 #[test]

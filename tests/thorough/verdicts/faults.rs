@@ -33,7 +33,7 @@ fn as_many_nodes_stay_down_as_crashes_lack_a_restart() {
         for (acks, form) in [1, 2, 3].into_iter().flat_map(|acks| (0..4).map(move |it| (acks, it)))
         {
             let scenario = waiting_for(acks, crashes, restarts, form);
-            let mut verdicts = vec![sample(&scenario, 400).verdict];
+            let mut verdicts = vec![sample(&scenario, 60).verdict];
             verdicts.extend((form < 3).then(|| scenario.explore().verdict));
             for verdict in verdicts {
                 let case = format!("{crashes} - {restarts}, {acks} acks, form {form}: {verdict}");

@@ -212,7 +212,11 @@ fn assuming_that_no_message_is_lost_is_no_fix() {
         |worker| worker.recovers().links(Links::Set),
         |worker| worker.recovers().faults(DROP),
         |worker| worker.converges().faults(DROP),
-        Worker::converges,
+        |worker| {
+            let mut scenario = worker.converges();
+            scenario.invariants = vec![scenario.invariants[0].clone().despite_loss()];
+            scenario
+        },
     ];
     // On set links, timers cannot wait for messages.
     let cases = scenarios.into_iter().flat_map(|it| edits.map(|edit| (it, edit))).skip(1);
@@ -232,7 +236,7 @@ fn ruling_out_both_a_loss_and_a_request_is_no_fix() {
     let close = Invariant::<Mirror>::converges("close", "B keeps up.", 9.s(), |_, nodes| {
         require(nodes[A].state < nodes[B].state + 2, "it lacks two")
     });
-    let folder = saved(&mirror(0, 2).invariant(close.clone()).explore(), "close");
+    let folder = saved(&mirror(0, 2).invariant(close.clone().despite_loss()).explore(), "close");
     let narrower = [mirror(0, 1).invariant(close).lost_only_when_down()];
     line_with(&panic_message(|| assert_fixed(&folder, &narrower)), "still violates");
 }

@@ -98,7 +98,13 @@ fn visited(case: &Case, simulates: bool) -> Result<BTreeSet<Views>, String> {
 }
 
 fn reachable_views(case: &Case, mutation: Option<Mutation>) -> Option<BTreeSet<Views>> {
-    Some(Search { case, mutation, cuts: 0 }.reachable()?.iter().map(Global::views).collect())
+    Some(
+        Search { case, mutation, cuts: 0, stays_down: false }
+            .reachable()?
+            .iter()
+            .map(Global::views)
+            .collect(),
+    )
 }
 
 fn require_subset(some: &BTreeSet<Views>, all: &BTreeSet<Views>, who: &str) -> Result<(), String> {
@@ -190,7 +196,7 @@ fn compare_verdicts(
     random: &mut Random,
     counts: &mut Counts,
 ) -> Option<Outcome> {
-    let recoveries = Search { case, mutation, cuts: 0 }.recoveries()?;
+    let recoveries = Search { case, mutation, cuts: 0, stays_down: false }.recoveries()?;
     let violations = |recoveries: &[(Search, Graph)], accepted: &BTreeSet<u64>| {
         let mut found = BTreeSet::new();
         for (search, graph) in recoveries {

@@ -273,6 +273,8 @@ pub struct Search<'a> {
     pub mutation: Option<Mutation>,
     /// The directions that stay cut.
     pub cuts: u16,
+    /// Whether nodes stay down, although the budget has restarts.
+    pub stays_down: bool,
 }
 
 impl Search<'_> {
@@ -538,7 +540,7 @@ impl Search<'_> {
     }
 
     fn is_live(&self, global: &Global, node: u8) -> bool {
-        global.nodes[node as usize].up || self.case.budget.restarts > 0
+        global.nodes[node as usize].up || self.case.budget.restarts > 0 && !self.stays_down
     }
 
     /// Returns a bit for each node that is in a live, fully connected majority.
@@ -569,24 +571,29 @@ impl Search<'_> {
         combinations.into_iter().map(|(cuts, _)| cuts).collect()
     }
 
-    /// Returns the runs after faults stop, for each combination of cuts.
+    /// Returns the runs after faults stop, for each combination of restarts and cuts.
     pub fn recoveries(&self) -> Option<Vec<(Self, Graph)>> {
         let reachable = self.reachable()?;
         let mut limit = MAX_RECOVERY_STATES;
         let mut graphs = Vec::new();
-        for cuts in self.combinations() {
-            let search = Search { cuts, ..*self };
+        let Budget { crashes, restarts, .. } = self.case.budget;
+        let lasting = if restarts > 0 { crashes.saturating_sub(restarts) } else { 0 };
+        let cases = self.combinations().into_iter().flat_map(|it| [(it, false), (it, true)]);
+        for (cuts, stays_down) in cases.filter(|(_, stays_down)| !stays_down || lasting > 0) {
+            let search = Search { cuts, stays_down, ..*self };
             let is_tried = |global: &&Global| {
-                cuts == 0
-                    || search.in_majority(global) != 0
-                    || self.has(Mutation::CutsNeedNoMajority)
+                let down = global.nodes.iter().filter(|node| !node.up).count();
+                (!stays_down || (1..=lasting.into()).contains(&down))
+                    && (cuts == 0
+                        || search.in_majority(global) != 0
+                        || self.has(Mutation::CutsNeedNoMajority))
             };
             let initial = reachable.iter().filter(is_tried).map(|global| {
                 changed(global, |next| {
                     next.budget = Budget::default();
                     lose_messages(next, |from, to| {
                         search.is_cut(from, to) && !self.has(Mutation::CutSparesMessagesInFlight)
-                            || !self.is_live(global, to)
+                            || !search.is_live(global, to)
                     });
                 })
             });
