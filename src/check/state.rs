@@ -83,8 +83,12 @@ impl CheckState {
 
     /// Returns whether the search has tried only some of the values that a simulated run may have.
     pub(super) fn has_stand_ins(&self) -> bool {
-        self.scenario.has_random_inputs()
-            || self.main.result.iter().any(|result| result.searched.facts.has_samples)
+        self.scenario.has_random_inputs() || self.has_samples()
+    }
+
+    /// Returns whether the search has used 0 as a stand-in for the values of `Outbox::sample`.
+    fn has_samples(&self) -> bool {
+        self.main.result.iter().any(|result| result.searched.facts.has_samples)
     }
 
     pub(super) fn has_sampled_all(&self) -> bool {
@@ -137,7 +141,7 @@ impl CheckState {
             || self.undecided_search().is_some()
             || self.sampling.iter().any(|sampling| !sampling.omitted().is_empty());
         let cannot_pass = self.is_required_work_done && has_omission;
-        !self.is_proved() && !cannot_pass
+        (!self.is_proved() || self.has_samples()) && !cannot_pass
     }
 
     /// Returns what the scenario asks for, and neither a search nor the requested runs check.

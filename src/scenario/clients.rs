@@ -18,8 +18,7 @@ pub(crate) enum ClientRule {
     Continues,
     /// It sends the same request until that is answered, and may give up at any time.
     Retries,
-    /// It sends nothing until the answer. It gives up only for a progress goal, and if a fault may have
-    /// lost the request.
+    /// It sends nothing until the answer. It gives up only if a fault may have lost the request.
     Waits,
 }
 

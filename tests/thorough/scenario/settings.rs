@@ -26,9 +26,8 @@ fn the_reason_is_the_text_of_the_predicate() {
 #[test]
 fn all_kinds_of_fault_are_a_setting_however_they_are_given() {
     let by_field = SimulationConfig { kinds: Some(FaultKinds::ALL), ..SimulationConfig::default() };
-    assert_eq!(counter(1).simulation(by_field.clone()).simulated_faults(), FaultKinds::ALL);
+    assert_eq!(counter(1).simulation(by_field).simulated_faults(), FaultKinds::ALL);
     assert!(!counter(1).simulated_faults().crashes);
-    counter(1).simulation(by_field).simulate(20, 1).assert_violates("small");
 }
 
 /// Ticks once a second, and is ready after 100 ticks.

@@ -103,14 +103,17 @@ fn till() -> Scenario<Till> {
         .invariant(Invariant::history("once", "No coin is taken twice.", Vec::new(), once))
 }
 
+fn repeating_till() -> Scenario<Till> {
+    till().simulation(SimulationConfig::default().repeats(true))
+}
+
 #[test]
-fn clients_repeat_their_scripts_unless_each_input_may_occur_only_once() {
-    let free = edited(till(), |it| it.invariants = Vec::new());
+fn clients_repeat_their_scripts_only_on_request() {
+    let free = edited(repeating_till(), |it| it.invariants = Vec::new());
     assert!(simulate_runs(&free, 10).tally.requests > 300, "{:?}", simulate_runs(&free, 10).tally);
-    let once = till().simulation(SimulationConfig::default().repeats(false));
     let named =
         till().simulation(SimulationConfig::default().fault_kinds(FaultKinds::NONE).repeats(false));
-    for (scenario, case) in [(once, "as it says"), (named, "as it did")] {
+    for (scenario, case) in [(till(), "by default"), (named, "as it says")] {
         let covered = scenario.simulate(20, 1).covered;
         let requests = covered.requests;
         let max = 3 * (covered.runs + covered.paced_runs);
@@ -118,12 +121,12 @@ fn clients_repeat_their_scripts_unless_each_input_may_occur_only_once() {
         assert!((max - 10..=max).contains(&requests), "{case}: {requests}");
     }
 
-    pin_panic(|| till().simulate(20, 1).assert_holds());
+    pin_panic(|| repeating_till().simulate(20, 1).assert_holds());
 }
 
 #[test]
 fn a_plan_sets_whether_client_scripts_repeat() {
-    let plan = splitbrain::simulate::plan_of(&till(), 1, 0);
+    let plan = splitbrain::simulate::plan_of(&repeating_till(), 1, 0);
     assert!(plan.workload.repeats && plan.to_toml().contains("repeats = true"), "{plan}");
     pin(&plan);
     assert_eq!(splitbrain::simulate::Plan::from_toml_for(&plan.to_toml(), &till()), Ok(plan));

@@ -193,6 +193,8 @@ fn a_tail_failure_does_not_hide_the_bug_that_a_test_expects() {
         require(node.state.inputs < 1_750, "there are many")
     });
     let scenario = buggy().client([(To::Node(NodeId(0)), ())]).invariant(few);
+    let config = scenario.simulation_config().clone().repeats(true);
+    let scenario = scenario.simulation(config);
     let checked = scenario
         .simulate_using(&splitbrain::testing::SimulationOptions::new(5_000, 1).shrink_tries(0));
     assert!(

@@ -168,10 +168,10 @@ fn a_lost_request_does_not_stall_the_run() {
 }
 
 #[test]
-fn a_plan_cannot_make_the_clients_repeat_or_give_up() {
+fn a_plan_cannot_make_the_clients_give_up() {
     let [scenario, ..] = workloads(CORRECT);
     for (setting, is_valid) in
-        [("clients = 2", true), ("repeats = true", false), ("gives_up = 1", false)]
+        [("clients = 2", true), ("repeats = true", true), ("gives_up = 1", false)]
     {
         let plan = format!("stormy = \"1s\"\nworkload = {{ {setting} }}");
         assert_eq!(Plan::from_toml_for(&plan, &scenario).is_ok(), is_valid, "{setting}");

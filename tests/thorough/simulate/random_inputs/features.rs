@@ -201,6 +201,7 @@ fn a_trace_replays_after_the_strategy_has_changed() {
 fn a_stall_says_when_its_strategy_has_changed() {
     let with_progress = |till| {
         let served = Goal::<Till>::event("served", "A request is answered.", |_| true);
+        let served = served.within(20.s());
         Scenario::new("till", till, 2).simulation(SimulationConfig::default().progress(served))
     };
     with_progress(Till::default()).simulate(20, 1).assert_holds();

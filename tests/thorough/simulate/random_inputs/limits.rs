@@ -7,7 +7,6 @@ use splitbrain::proptest::prelude::*;
 use splitbrain::simulate::SimulationConfig;
 use splitbrain::testing::assert_fixed;
 use splitbrain::*;
-use test_support::child::in_child;
 use test_support::engine::require;
 use test_support::golden::{panic_message, pin};
 
@@ -163,12 +162,12 @@ fn a_strategy_that_panics_in_shrinking_loses_no_violation() {
 }
 
 #[test]
-fn the_check_of_a_fix_after_a_prefix_says_that_it_has_tried_few_inputs() {
+fn the_check_of_a_fix_after_a_prefix_samples_the_strategy() {
     let first = Step::new(NodeId(0), Act::Input { client: ClientId(0), input: 0 });
     let after = |limit| scenario(Server::Limited(limit)).after("an input", vec![first.clone()]);
-    let check = || assert_fixed(saved(&after(1).explore(), "valid"), &[after(995)]);
-    let Some((_, printed)) = in_child(&[], check) else { return };
-    assert!(printed.contains("the others of the strategy are not tried"), "{printed}");
+    let folder = saved(&after(1).explore(), "valid");
+    let message = panic_message(|| assert_fixed(&folder, &[after(995)]));
+    assert!(message.contains("another run still violates `valid`"), "{message}");
 }
 
 #[test]

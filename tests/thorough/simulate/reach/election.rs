@@ -73,7 +73,7 @@ impl Election {
     }
 }
 
-fn follows(name: &str) -> Goal<Election> {
+pub fn follows(name: &str) -> Goal<Election> {
     Goal::event(name, "A node hears from its leader.", |event| *event == Event::Follows)
 }
 

@@ -8,7 +8,7 @@ use test_support::effort::by_size;
 use test_support::engine::{require, simulate_runs};
 use test_support::golden::pin;
 
-use super::election::{Bug, Election, with_progress};
+use super::election::{Bug, Election, follows, with_progress};
 
 fn simulate(scenario: &Scenario<Election>, runs: u64, seed: u64) -> Checked<Election> {
     scenario.simulate_using(&SimulationOptions::new(runs, seed).shrink_tries(0))
@@ -65,7 +65,9 @@ fn a_run_of_the_default_length_waits_for_a_counted_timeout() {
 #[test]
 fn a_stall_in_a_stretched_run_is_found_and_reproduces() {
     let election = Election { tick: 1.s(), timeout: 100, bug: Some(Bug::GivesUp) };
-    let scenario = election.scenario(3).simulation(with_progress());
+    // Its nodes count their ticks forever, so only a deadline decides.
+    let config = SimulationConfig::default().progress(follows("follows").within(1_000.s()));
+    let scenario = election.scenario(3).simulation(config);
     let folder = tempfile::tempdir().unwrap();
     let checked = simulate(&scenario, 200, 1);
     checked.assert_violates("follows").save(&folder.path().join("stall.json")).unwrap();

@@ -102,7 +102,7 @@ impl Protocol for Sequencer {
 fn sequencer() -> Scenario<Sequencer> {
     let config = SimulationConfig::default()
         .clients(1, |_, _, number| Some((To::Node(N0), number)))
-        .progress(Goal::event("reports", "n1 reports.", |_| true));
+        .progress(Goal::event("reports", "n1 reports.", |_| true).within(20.s()));
     Scenario::new("sequencer", Sequencer, 2)
         .faults(Faults { crashes: 1, restarts: 1, ..Faults::NONE })
         .may_crash([N1])

@@ -249,10 +249,15 @@ fn a_run_that_reaches_the_step_limit_before_it_is_stuck_is_undecided() {
 }
 
 #[test]
-fn a_saved_stall_that_was_slow_keeps_its_deadline() {
+fn a_stall_of_format_1_that_was_slow_keeps_its_deadline() {
     let slow = scenario(5_000, 5, None, Bug::None);
     let checked = slow.clone().simulation(served_within(20.s())).simulate_using(&early_crash());
-    assert_reproduces(saved(&checked, "served"), &[slow]);
+    let mut file = checked.assert_violates("served").clone();
+    file.run.as_mut().expect("a stall").plan.rules =
+        serde_json::from_str(r#"{"strict_deadline": true}"#).unwrap();
+    let folder = tempfile::tempdir().unwrap();
+    file.save(&folder.path().join("stall.json")).unwrap();
+    assert_reproduces(folder, &[slow]);
 }
 
 #[test]
