@@ -332,7 +332,7 @@ fn a_campaign_of_the_last_release_reports_and_says_why_it_cannot_continue() {
     let saved = include_str!("../../../.ci/saved/campaigns/kept.json");
     std::fs::write(&path, saved).expect("a copy");
     let command = "simulate lock --bug no-fencing --keep-going --no-shrink --no-save --json";
-    let (code, out) =
+    let (code, out, _) =
         super::splitbrain(&format!("{command} --runs 50 --campaign {}", path.display()));
     let (report, books) = (parse_json(&out), &parse_json(saved)["books"]);
     assert_eq!((code, &report["runs"], &report["digest"]), (1, &books["runs"], &books["digest"]));
@@ -352,7 +352,7 @@ fn the_checksum_of_a_shard_of_format_1_is_verified() {
         std::fs::write(&one, first).expect("a copy");
         super::splitbrain(&format!("{command} --merge {} {}", one.display(), two.display()))
     };
-    let (code, out) = merge(first);
+    let (code, out, _) = merge(first);
     assert_eq!((code, &parse_json(&out)["tally"]["steps"]), (3, &3426.into()));
     assert_eq!(merge(&first.replace("\"steps\": 1428", "\"steps\": 1429")).0, 2);
 }

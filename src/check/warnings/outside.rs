@@ -139,12 +139,12 @@ fn crash_excluded_nodes(runner: &mut Runner<'_>) {
         };
         Ok(found.map(|found| match found.file.needs().excluded_crashes.iter().next() {
             Some(_) => Ok(excluded_crash(found, &crashing)),
-            None => Err(found),
+            None => Err(Box::new(found)),
         }))
     });
     match found {
         Some(Some(Ok(warning))) => runner.warn(warning),
-        Some(Some(Err(found))) => runner.violate(found),
+        Some(Some(Err(found))) => runner.violate(*found),
         Some(None) if !excluded.is_empty() => {
             runner.tried(format!("a crash of {}", name_nodes(scenario, &excluded, "or")));
         }

@@ -106,7 +106,7 @@ fn a_setting_makes_drift_a_violation() {
     assert!(checked.facts().notes.contains(&Note::DriftingTimers("ends")));
 
     // The file states that it needs drift.
-    assert_reproduces(&keep(&checked, "ends"), &[job(true, RecoveryConfig::default())]);
+    assert_reproduces(keep(&checked, "ends"), &[job(true, RecoveryConfig::default())]);
 }
 
 #[test]

@@ -13,7 +13,6 @@ use splitbrain::explain::{RenderedStep, StepKind, render};
 use splitbrain::explore::Limits;
 use splitbrain::play::Play;
 use splitbrain::report::Note;
-use splitbrain::report::Note;
 use splitbrain::shrink::Effort;
 use splitbrain::simulate::Campaign;
 use splitbrain::testing::{

@@ -208,39 +208,6 @@ fn a_repair_may_rely_on_waiting_clients() {
     assert_fixed_with(&folder, &[scenario(false)], Recheck::QUICK.accept_sample());
 }
 
-/// After each start, counts `seconds` timeouts before it is ready.
-#[data(Saved)]
-struct Grace {
-    seconds: u32,
-}
-
-impl Protocol for Grace {
-    type State = u32;
-    type Message = Nothing;
-    type Timer = ();
-    type Input = Nothing;
-    type Event = Nothing;
-
-    fn start(&self, out: &mut Outbox<Self>) -> u32 {
-        out.set_timer((), 1.s());
-        self.seconds
-    }
-
-    fn on_message(&self, _: &mut u32, _: NodeId, _: Nothing, _: &mut Outbox<Self>) {}
-
-    fn on_timeout(&self, left: &mut u32, _: (), out: &mut Outbox<Self>) {
-        *left = left.saturating_sub(1);
-        out.set_timer((), 1.s());
-    }
-}
-
-fn grace(seconds: u32) -> Scenario<Grace> {
-    let ready = Goal::node("ready", "It is ready.", |node: &Node<Grace>| node.state == 0);
-    Scenario::new("grace", Grace { seconds }, 1)
-        .faults(CRASH_AND_RESTART)
-        .simulation(SimulationConfig::default().progress(ready))
-}
-
 /// Only the first 1,000 ticks of an idle stretch are checked. Here a stretch has 10,000.
 fn idle(config: SimulationConfig<Lease>) -> Scenario<Lease> {
     lease(1 << 40, 6, Span::micros(100)).simulation(config.fault_kinds(FaultKinds::NONE))
