@@ -22,3 +22,6 @@ s/(splitbrain::explain::\{)Kind,/\1StepKind as Kind,/g
 
 # Upgrade: `catalog::tables`, which only the bundled models need, is now `internal::tables`.
 s/(use splitbrain::catalog::\{[^}]*), tables,\n\};/\1,\n};\nuse splitbrain::internal::tables;/g
+
+# Upgrade: A client with `awaited_answers` gives up a request that may be lost, also without a progress goal. To check that it always waits, allow no faults.
+s/scenario\.invariant\(sequential\)/scenario.faults(Faults::NONE).invariant(sequential)/g

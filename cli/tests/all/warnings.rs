@@ -4,7 +4,7 @@ use std::path::Path;
 
 use splitbrain::catalog::{Catalog, Scenarios};
 use splitbrain::simulate::SimulationConfig;
-use splitbrain::{NodeId, Nothing, Outbox, Protocol, Saved, Scenario, To, data};
+use splitbrain::{Invariant, NodeId, Nothing, Outbox, Protocol, Saved, Scenario, To, data};
 use test_support::files::{file_names, read_text, with_extension};
 use test_support::golden::{line_with, pin, pin_case};
 use test_support::protocols::counter::{Flaw, counted, unchecked};
@@ -106,7 +106,10 @@ impl Protocol for Rare {
 fn a_trace_of_a_short_check_within_the_scenario_is_a_violation() {
     for command in ["check", "simulate"] {
         let dir = tempfile::tempdir().unwrap();
-        let scenario = || Scenario::new("counter", Rare, 1).client([(To::Any, ())]);
+        let scenario = || {
+            let any = Invariant::<Rare>::nodes("any", "It always holds.", |_, _| Ok(()));
+            Scenario::new("counter", Rare, 1).client([(To::Any, ())]).invariant(any)
+        };
         let arguments = format!("{command} counter --runs 10 --save DIR");
         let (code, out, err) = run_scenario(dir.path(), scenario(), &arguments);
         assert!(code == 1 && out.contains("in a short check: violated"), "{out}{err}");

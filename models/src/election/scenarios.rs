@@ -360,15 +360,16 @@ fn simulation(request: &ScenarioRequest<'_>, algorithm: Algorithm) -> Simulation
         .lasts(60.s(), 60.s())
         .recovery_latency(Latency::MOST)
         .counts("elections", |event| matches!(event, Event::Leads(_)));
-    if !is_simulation(request) {
-        return config.repeats(false).progress(invariants::has_leader());
+    let crashes = !matches!(algorithm, Algorithm::Randomized { .. });
+    let transient = FaultKinds { pauses: true, crashes, ..FaultKinds::NONE };
+    if is_simulation(request) {
+        return config.fault_kinds(transient).repeats(false).progress(invariants::elected());
     }
 
-    let crashes = !matches!(algorithm, Algorithm::Randomized { .. });
-    config
-        .fault_kinds(FaultKinds { pauses: true, crashes, ..FaultKinds::NONE })
-        .repeats(false)
-        .progress(invariants::elected())
+    let config = config.repeats(false).progress(invariants::has_leader());
+    // The crashes that end would use up the reports, and leave none for a node that stays down.
+    let has_both = (1..request.get("crashes")).contains(&request.get("restarts"));
+    if has_both { config.fault_kinds(transient) } else { config }
 }
 
 /// Returns the goals of each scenario.

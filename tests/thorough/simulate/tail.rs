@@ -162,7 +162,8 @@ fn the_tail_ends_when_faults_stop() {
     let over = Goal::<Rally>::nodes("over", "The rally is over.", |_, nodes| {
         nodes[NodeId(1)].state.hits == HITS
     });
-    let scenario = rally().simulation(pauses().lasts(1.s(), 1.s()).progress(over));
+    let config = pauses().lasts(1.s(), 1.s()).recovery_latency(splitbrain::simulate::Latency::MOST);
+    let scenario = rally().simulation(config.progress(over));
     scenario.simulate_using(&SimulationOptions::new(100, 1).sampler(Sampler::Tail)).assert_holds();
     // The same latency in a timed run does not end.
     let plans = Plans::Given(Box::new(plan_of(&scenario, 1, RunId::Tail(0, 0).number())));

@@ -138,7 +138,9 @@ fn alternate(counts: &mut [u32; 3], observed: &Observed<'_, Store>) -> Invariant
 fn the_store_is_linearizable_only_if_clients_never_retry() {
     for scenario in workloads(CORRECT) {
         let sequential = Invariant::history("sequential", "Clients wait.", [0; 3], alternate);
-        scenario.invariant(sequential).simulate(20, 1).assert_holds();
+        scenario.simulate(20, 1).assert_holds();
+        // A client gives up a request that may be lost.
+        scenario.faults(Faults::NONE).invariant(sequential).simulate(20, 1).assert_holds();
     }
     for mut scenario in workloads(Store { has_waiting_clients: false, ..CORRECT }) {
         let config = scenario.simulation_config().clone().answered(ANSWERED).repeats(false);

@@ -101,6 +101,8 @@ fn a_token_expires_unless_lasts_rules_that_out() {
 #[test]
 fn a_metrics_task_does_not_keep_a_token_from_expiring() {
     let scenario = safety(Case::TokenWithMetrics { seconds: 3_600 }, 1, 1);
+    let config = scenario.simulation_config().clone().repeats(true);
+    let scenario = scenario.simulation(config);
     let simulated = simulate(&scenario, &Campaign::new(10, 1), &mut NoObserver).unwrap();
     assert_eq!(simulated.failure.unwrap().violation.invariant, "right");
 }

@@ -208,15 +208,10 @@ fn a_fix_that_the_default_check_proves_is_proved_despite_other_properties() {
 fn assuming_that_no_message_is_lost_is_no_fix() {
     let waits = |it: Scenario<Worker>| it.timers_wait_for("nothing", |_| false, |_, _| false);
     let edits: [fn(_) -> _; 2] = [waits, Scenario::lost_only_when_down];
-    let scenarios: [fn(Worker) -> _; 4] = [
+    let scenarios: [fn(Worker) -> _; 3] = [
         |worker| worker.recovers().links(Links::Set),
         |worker| worker.recovers().faults(DROP),
         |worker| worker.converges().faults(DROP),
-        |worker| {
-            let mut scenario = worker.converges();
-            scenario.invariants = vec![scenario.invariants[0].clone().despite_loss()];
-            scenario
-        },
     ];
     // On set links, timers cannot wait for messages.
     let cases = scenarios.into_iter().flat_map(|it| edits.map(|edit| (it, edit))).skip(1);

@@ -23,7 +23,7 @@ fn a_long_wait_costs_no_more_than_a_short_one() {
     assert!(steps > 20 && CHECKS.load(Relaxed) < 5 * steps, "{CHECKS:?} checks in {steps} steps");
 }
 
-/// Saved stalls depend on these times. The fingerprint is that of be6c65e9, which polled.
+/// Stalls of format 1 depend on these times. The fingerprint is that of be6c65e9, which polled.
 #[test]
 fn waiting_timers_keep_their_times_and_their_order() {
     let mut runner = TestRunner::deterministic();
@@ -55,6 +55,7 @@ fn waiting_timers_keep_their_times_and_their_order() {
             .fault(20.ms(), 15.ms(), Fault::Pause(NodeId(0)))
             .fault(30.ms(), 12.ms(), Fault::Crash(NodeId(1)));
         (plan.loss, plan.workload.think, plan.workload.repeats) = (300_000, 20.ms(), true);
+        plan.rules = serde_json::from_str(r#"{"polls_in_any_order": true}"#).unwrap();
         plan.latency = match case % 5 {
             0 => Latency::LogNormal { median: 10.ms(), spread: 2_000 },
             other => Latency::Constant((other * 3).ms()),
