@@ -4,6 +4,7 @@
 use crate::explain::CompactDiagram;
 use crate::explain::described::Wording;
 use crate::explain::renderer::render_from;
+use crate::protocol::Act;
 use crate::protocol::cuts::Cuts;
 use crate::protocol::node::try_user_code;
 use crate::recovery::{FailingRun, UnfinishedRun};
@@ -14,6 +15,7 @@ use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyInvariant, AnyScenario, AnyStep};
 use crate::system::{LivenessViolation, SearchState};
 use crate::util::lists::SharedSort;
+use crate::util::words::pluralize;
 
 /// A trace and its continuation after faults stop. Diagrams and the `play` page show both; a saved
 /// file holds only the trace. The trace of a lasso includes its loop, and has no continuation.
@@ -155,7 +157,18 @@ pub(crate) fn render_undecided(
     if omitted > 1 {
         lines.splice(UNDECIDED_LINES..UNDECIDED_LINES + omitted, [gap.as_str()]);
     }
-    UndecidedRun { invariant, growing, diagram: lines.join("\n") + "\n" }
+    let cause = undecided_cause(scenario, &run);
+    UndecidedRun { invariant, cause, growing, diagram: lines.join("\n") + "\n" }
+}
+
+/// Says what is still wrong at the end of a run that the recovery search gave up on.
+fn undecided_cause(scenario: &AnyScenario, run: &FailingRun) -> String {
+    let timeouts = run.steps.iter().filter(|step| matches!(step.act, Act::Timeout(_))).count();
+    let length = match timeouts {
+        0 => pluralize(run.steps.len(), "step"),
+        _ => pluralize(timeouts, "timeout"),
+    };
+    format!("{} after {length}", scenario.with_node_names(&run.reason.to_string()))
 }
 
 /// Returns the remark on where faults stop in `run`, which continues `trace`.

@@ -95,6 +95,9 @@ pub struct TailRuns {
 pub struct UndecidedRun {
     /// The name of the invariant.
     pub invariant: &'static str,
+    /// What is still wrong at the end of the run, in the words of the predicate: "job 1 is still
+    /// Running after 30 timeouts". It does not name the invariant.
+    pub cause: String,
     /// A description of each field that keeps growing, so that the run never repeats a state.
     pub growing: Vec<String>,
     /// The diagram of the run, in which repeated rounds take one row.
