@@ -11,7 +11,7 @@ pub use crate::protocol::node::delegate;
 pub use crate::protocol::pacing::{Flow, Pacing, Shape, StepSummary, ThreadStall};
 pub use crate::protocol::panic_site::resume_panic;
 pub use crate::protocol::profile::{RuntimeProfile, TimedShrinking};
-pub use crate::protocol::runtime::{RuntimeFault, RuntimeHooks};
+pub use crate::protocol::runtime::{RuntimeFault, RuntimeHooks, RuntimeKind};
 pub use crate::protocol::watchdog::{LIMIT_ENV_VAR, begin_poll, idle};
 pub use crate::scenario::audit::{
     AuditedStep, FailurePolicy, KnownViolation, Required, RunAudit, RunStatus,

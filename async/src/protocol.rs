@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use splitbrain::internal::{RuntimeHooks, RuntimeProfile};
+use splitbrain::internal::{RuntimeHooks, RuntimeKind, RuntimeProfile};
 use splitbrain::serde::de::DeserializeOwned;
 use splitbrain::serde::{Deserialize, Serialize};
 use splitbrain::{Invariant, Node, NodeId, Outbox, Protocol, RandomInputs, Scenario, violated};
@@ -445,9 +445,12 @@ impl<S: Service> Protocol for Async<S> {
 }
 
 impl<S: Service> RuntimeHooks<Self> for Async<S> {
+    fn kind(&self) -> RuntimeKind {
+        RuntimeKind::Service
+    }
+
     fn profile(&self) -> RuntimeProfile {
-        let mut profile = RuntimeProfile::of::<Self>(self);
-        profile.is_service = true;
+        let mut profile = RuntimeProfile::default();
         profile.keeps_history = self.alike == MergeTable::default();
         profile.has_uneven_load = self.bounds().is_revised;
         profile
@@ -527,9 +530,5 @@ impl<S: Service> RuntimeHooks<Self> for Async<S> {
 
     fn learns(&self) -> Option<bool> {
         self.alike.refine()
-    }
-
-    fn needs_one_thread(&self) -> bool {
-        true
     }
 }

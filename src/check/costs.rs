@@ -5,6 +5,7 @@
 
 use crate::protocol::Protocol;
 use crate::protocol::adapters::usage::AdapterUse;
+use crate::protocol::runtime::RuntimeKind;
 use crate::simulate::Sampler;
 use crate::system::untyped::AnyScenario;
 
@@ -108,16 +109,12 @@ impl Costs {
     /// Returns the costs of `scenario`, with the wrappers that its handlers have used so far.
     pub(super) fn of(scenario: &AnyScenario) -> Costs {
         let (protocol, usage) = (&scenario.protocol, scenario.protocol.usage());
-        let nodes = if scenario.runs_programs() {
-            Costs::PROGRAMS
-        } else if !scenario.is_model() {
-            Costs::SERVICE
-        } else if usage.has(AdapterUse::Sealed) {
-            Costs::SEALED
-        } else if usage.has_machine() {
-            Costs::REPLAYED
-        } else {
-            Costs::MODEL
+        let nodes = match scenario.runtime_kind() {
+            RuntimeKind::Programs => Costs::PROGRAMS,
+            RuntimeKind::Service => Costs::SERVICE,
+            RuntimeKind::Model if usage.has(AdapterUse::Sealed) => Costs::SEALED,
+            RuntimeKind::Model if usage.has_machine() => Costs::REPLAYED,
+            RuntimeKind::Model => Costs::MODEL,
         };
 
         let history = if scenario.profile().keeps_history {

@@ -37,7 +37,7 @@ pub(crate) fn finish_search(
             Ok(one) => finished.push(one),
             Err(refusal) => {
                 let refused = explored.found.remove(finished.len());
-                if refusal.is_by_replay() && searched.is_model() {
+                if refusal.is_by_replay() && searched.runtime_kind().is_model() {
                     let failure = refused.violation();
                     let run = UnreplayableRun::new(searched, &failure, &refused.trace);
                     explored.searched.facts.unreplayable_run.get_or_insert(run);
@@ -154,7 +154,7 @@ pub(crate) fn retain_confirmed(
     }
 
     for (failure, refusal) in refused {
-        if refusal.is_by_replay() && scenario.is_model() {
+        if refusal.is_by_replay() && scenario.runtime_kind().is_model() {
             let run = UnreplayableRun::new(scenario, &failure.violation, &failure.trace);
             simulated.unreplayable.get_or_insert(run);
         }
@@ -191,7 +191,7 @@ pub(crate) fn finish_run(
     let mut finished = finish(candidate_of(failure, given.scenario), given, effort, observer)?;
     if let (Some(sequel), Some(effort)) = (sequel, effort)
         && !stalls
-        && !given.scenario.runs_programs()
+        && !given.scenario.runtime_kind().is_programs()
         && violation.invariant != DETERMINISTIC
         && finished.file.steps_taken() > SHORT_TRACE
         && EarlyStop::of(&finished.shrinking.stages) != Some(EarlyStop::Interrupted)

@@ -58,7 +58,8 @@ impl<'a> Given<'a> {
 
     /// Returns whether runs are costly, and the shrinker executes them just as `confirm` does.
     fn reuses_runs(&self) -> bool {
-        self.scenario.runs_programs() && self.simulation == SimulationSetting::AsDeclared
+        self.scenario.runtime_kind().is_programs()
+            && self.simulation == SimulationSetting::AsDeclared
     }
 }
 

@@ -35,7 +35,7 @@ impl<P: Protocol> Counterexample<P> {
     /// If a replay ends in a panic, returns its location. With `RUST_BACKTRACE`, the further lines are
     /// its backtrace.
     pub(crate) fn panic_site(&self, scenario: &Scenario<P>) -> Option<String> {
-        if scenario.runs_programs() {
+        if scenario.runtime_kind().is_programs() {
             return None;
         }
         let (failure, panics) = recording(|| self.replayed(scenario).violation());
@@ -58,7 +58,7 @@ impl<P: Protocol> Counterexample<P> {
                  `Sender::default`, and use `splitbrain_async::tokio::select!`",
             )
         } else {
-            (scenario.is_model() && scenario.protocol.as_transitions().is_none())
+            (scenario.runtime_kind().is_model() && scenario.protocol.as_transitions().is_none())
                 .then(|| remedy(scenario))
         }
     }
@@ -159,6 +159,6 @@ fn shares_entropy<P: Protocol>(scenario: &Scenario<P>) -> Option<String> {
 }
 
 fn is_async<P: Protocol>(scenario: &Scenario<P>) -> bool {
-    !scenario.runs_programs()
+    !scenario.runtime_kind().is_programs()
         && scenario.protocol.runtime().scheduled_like(&scenario.protocol).is_some()
 }

@@ -137,7 +137,7 @@ impl<P: Protocol> Counterexample<P> {
         let erased = (&self.protocol as &dyn Any).downcast_ref::<AnyProtocol>();
         let protocol = erased.map_or(type_name::<P>(), AnyProtocol::type_name);
         // The protocols of services and programs wrap the user's code.
-        let is_runtime = self.protocol.runtime().needs_one_thread();
+        let is_runtime = !self.protocol.runtime().kind().is_model();
         protocol.starts_with("splitbrain_") && !is_runtime && self.model != self.scenario
     }
 

@@ -109,7 +109,7 @@ pub(super) fn timer_changes(
     let set = timers(scenario, after, &|timer| {
         !before.has_set(timer) && action(scenario, Some(after), timer).is_none()
     });
-    let is_killed = !after.up && scenario.profile().has_timeline();
+    let is_killed = !after.up && scenario.runtime_kind().is_programs();
     let cancelled = timers(scenario, before, &|timer| {
         let unset = !is_killed && !after.has_set(timer) && fired != Some(timer);
         unset && action(scenario, Some(before), timer).is_none()

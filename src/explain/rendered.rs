@@ -287,7 +287,7 @@ impl RenderedTrace {
             steps: Vec::new(),
             remarks: Vec::new(),
             ending,
-            runs_programs: scenario.profile().has_timeline(),
+            runs_programs: scenario.runtime_kind().is_programs(),
             initial_views: Vec::new(),
         }
     }

@@ -514,7 +514,7 @@ fn report<'a, S: Search<'a>>(
     findings.found.extend(recovered.found);
     findings.unchanged_monitors.extend(recovered.never_opened);
     // The state of a process is its whole history, which nothing merges or constrains.
-    let is_program = scenario.protocol.runtime().timeline_rows().is_some();
+    let is_program = scenario.runtime_kind().is_programs();
     let growth = findings.coverage.as_ref().filter(|_| unexpected && !is_program);
     let is_system = scenario.protocol.as_transitions().is_some();
     let growth_hint = growth.and_then(|coverage| coverage.growth_hint(true, is_system));
@@ -586,7 +586,7 @@ fn report<'a, S: Search<'a>>(
         facts.notes.extend(recovered.has_longer_runs.then_some(Note::SlowerRecovery));
         facts.notes.extend(recovered.drifting.iter().map(|name| Note::ReliesOnDelays(name)));
     }
-    facts.has_samples |= findings.has_sampled && scenario.is_model();
+    facts.has_samples |= findings.has_sampled && scenario.runtime_kind().is_model();
     if findings.has_sampled
         && findings.found.is_empty()
         && scenario.protocol.leaves_out().is_none()

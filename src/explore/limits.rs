@@ -85,7 +85,7 @@ impl Limits {
     /// Returns these limits with only the threads that can run. Each one costs memory.
     pub(super) fn for_protocol(&self, protocol: &impl Protocol) -> Limits {
         let threads = match self.threads {
-            _ if protocol.runtime().needs_one_thread() => 1,
+            _ if protocol.runtime().kind().needs_one_thread() => 1,
             many @ 3.. if !self.force_parallel => many.min(crate::util::parallel::max_threads()),
             threads => threads,
         };

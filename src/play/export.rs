@@ -45,10 +45,11 @@ impl Play {
     /// only the last items of each collection in a node.
     pub fn page(&self, path: &str) -> String {
         let decoded = self.decode(path);
-        let is_costly = self.scenario.profile().has_timeline() || decoded.steps.len() > LONG_RUN;
+        let is_costly =
+            self.scenario.runtime_kind().is_programs() || decoded.steps.len() > LONG_RUN;
         let detail = if is_costly { Detail::Steps } else { Detail::Everything };
         let (recording, annotations) = self.record_in_detail(decoded, detail);
-        let timeline = self.scenario.profile().has_timeline().then(|| self.timeline(path));
+        let timeline = self.scenario.runtime_kind().is_programs().then(|| self.timeline(path));
         embed(&PageData { recording, annotations, timeline })
     }
 

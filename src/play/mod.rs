@@ -153,7 +153,7 @@ impl Play {
 
     /// Returns whether the recorded steps have the code `r`.
     fn has_short_codes(&self) -> bool {
-        self.recorded.len() > LONG_RUN || self.scenario.profile().has_timeline()
+        self.recorded.len() > LONG_RUN || self.scenario.runtime_kind().is_programs()
     }
 
     /// Takes the steps of `path` that follow `position`, calling `visit` before each. The view numbers
@@ -170,8 +170,11 @@ impl Play {
         let steps_in_full = replayed.steps_in_full.clone();
         let asides = std::mem::take(&mut replayed.asides);
         let view = self.view(path, &position, replayed);
-        let folds =
-            if self.scenario.profile().has_timeline() { Vec::new() } else { folds(&view, &asides) };
+        let folds = if self.scenario.runtime_kind().is_programs() {
+            Vec::new()
+        } else {
+            folds(&view, &asides)
+        };
 
         let annotations = Annotations {
             state_views,
@@ -180,7 +183,7 @@ impl Play {
             folds,
             cycle: loop_start.map(|start| (start - self.start_steps.len(), self.recorded.len())),
             is_saved: self.is_saved,
-            runs_programs: self.scenario.profile().has_timeline(),
+            runs_programs: self.scenario.runtime_kind().is_programs(),
             has_files: self.scenario.protocol.has_codec(),
             can_run: self.can_run(),
             is_simulated: self.simulated.is_some(),

@@ -14,7 +14,7 @@
 //! - `asides`: the remarks and lost messages that diagrams show below a step.
 //! - `byzantine`: Byzantine nodes; `connections`: connections like those of TCP.
 //! - `cuts`: links that stay cut.
-//! - `runtime`: hooks for async services and processes; `profile`: how the engines treat them.
+//! - `runtime`: the kind and hooks of async services and processes; `profile`: their settings.
 //! - `activity`, `pacing`: what such programs did in a step, and what they report to a simulated run.
 //! - `shared`: values that global states share; `inner_node`: the node inside a wrapper.
 //! - `transitions`: plain transition systems as protocols.

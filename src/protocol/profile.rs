@@ -1,21 +1,22 @@
 //! How the engines sample, shrink and show a runtime. The runtime's own crate chooses the values.
 
-use crate::protocol::runtime::RuntimeHooks;
-use crate::protocol::{NodeId, Protocol, Span};
+use crate::protocol::{NodeId, Span};
 
-/// What [`RuntimeHooks::profile`] returns. It is never saved.
+/// The settings of a runtime. They do not say what [kind](super::runtime::RuntimeKind) it is, and
+/// are never saved.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct RuntimeProfile {
-    /// The number of states that a search covers in reasonable time, if the nodes are real programs.
+    /// The number of states that a search covers in reasonable time, if steps cost much more than a
+    /// function call. It limits searches whose size the user has not chosen.
     pub search_states: Option<usize>,
-    /// The number of rows in which a failure is shown, if it is shown as a timeline of the text that
-    /// programs have written.
+    /// The number of rows in which the timeline of a failure of programs is shown.
     pub rows: Option<usize>,
     /// Whether inputs are the requests of a workload. Otherwise they control the nodes, and neither
     /// timelines nor plans show them.
     pub has_workload: bool,
-    /// The nodes that are not clients, if the handlers take part in `Pacing`.
+    /// The nodes that are not clients, if the handlers take part in `Pacing`. Only then can a run have
+    /// holds and stalls.
     pub servers: Option<Vec<NodeId>>,
     /// The number of paced runs after each timed run. By default, they get as many steps as it took.
     pub paced_runs: Option<u64>,
@@ -34,8 +35,6 @@ pub struct RuntimeProfile {
     pub final_node: Option<NodeId>,
     /// Set if the nodes depend on the times of steps and are slow to start.
     pub timed_shrinking: Option<TimedShrinking>,
-    /// Whether the nodes are async services. Their timers are sleeps.
-    pub is_service: bool,
     /// Whether the state of a node is its whole history, so that none repeats.
     pub keeps_history: bool,
     /// Whether simulated clients sometimes send bursts, and are sometimes idle for hours.
@@ -60,14 +59,14 @@ pub struct TimedShrinking {
     pub patience: u64,
 }
 
-impl RuntimeProfile {
-    /// Returns the profile that the single hooks of a runtime describe.
-    pub fn of<P: Protocol>(runtime: &(impl RuntimeHooks<P> + ?Sized)) -> RuntimeProfile {
+impl Default for RuntimeProfile {
+    /// Returns the profile of a model.
+    fn default() -> RuntimeProfile {
         RuntimeProfile {
-            search_states: runtime.affordable_states(),
-            rows: runtime.timeline_rows(),
+            search_states: None,
+            rows: None,
             has_workload: true,
-            servers: runtime.paced_servers(),
+            servers: None,
             paced_runs: None,
             dense_period: 2,
             longest_fault: None,
@@ -75,17 +74,8 @@ impl RuntimeProfile {
             fingerprint_salt: 0,
             final_node: None,
             timed_shrinking: None,
-            is_service: false,
             keeps_history: false,
             has_uneven_load: false,
         }
-    }
-
-    pub(crate) fn runs_programs(&self) -> bool {
-        self.search_states.is_some()
-    }
-
-    pub(crate) fn has_timeline(&self) -> bool {
-        self.rows.is_some()
     }
 }

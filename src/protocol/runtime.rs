@@ -2,8 +2,43 @@
 
 use crate::protocol::pacing::Flow;
 use crate::protocol::profile::RuntimeProfile;
-use crate::protocol::{Embeds, NodeId, Outbox, Protocol, Span};
+use crate::protocol::{Embeds, Outbox, Protocol, Span};
 use crate::util::lists::map_vec;
+
+/// What the nodes of a protocol are.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum RuntimeKind {
+    /// State machines, also those that wrap the code of another crate.
+    Model,
+    /// Async services on a deterministic executor. Their timers are sleeps.
+    Service,
+    /// Real programs on a simulated kernel. Their steps are costly, and a failure is shown as a
+    /// timeline of the activities that the handlers [record](crate::engine::Choices::record).
+    Programs,
+}
+
+impl RuntimeKind {
+    pub(crate) fn is_model(self) -> bool {
+        self == RuntimeKind::Model
+    }
+
+    pub(crate) fn is_service(self) -> bool {
+        self == RuntimeKind::Service
+    }
+
+    pub(crate) fn is_programs(self) -> bool {
+        self == RuntimeKind::Programs
+    }
+
+    /// Returns whether a search must call all handlers on one thread, because they keep running
+    /// tasks or processes there.
+    pub(crate) fn needs_one_thread(self) -> bool {
+        match self {
+            RuntimeKind::Model => false,
+            RuntimeKind::Service | RuntimeKind::Programs => true,
+        }
+    }
+}
 
 /// A fault that a runtime injects by itself.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -16,9 +51,14 @@ pub enum RuntimeFault {
 
 /// What the engines need to know about the runtime of a protocol; see [`Protocol::runtime`].
 pub trait RuntimeHooks<P: Protocol> {
+    /// Returns what the nodes are.
+    fn kind(&self) -> RuntimeKind {
+        RuntimeKind::Model
+    }
+
     /// Returns how the runtime is sampled, shrunk and shown.
     fn profile(&self) -> RuntimeProfile {
-        RuntimeProfile::of::<P>(self)
+        RuntimeProfile::default()
     }
 
     /// Returns whether a crash calls [`on_crash`](Self::on_crash).
@@ -46,12 +86,6 @@ pub trait RuntimeHooks<P: Protocol> {
         None
     }
 
-    /// Returns the number of rows in which a failure is shown, if the handlers
-    /// [record](crate::engine::Choices::record) their activities. With `None`, it is shown as steps.
-    fn timeline_rows(&self) -> Option<usize> {
-        None
-    }
-
     /// Returns the timers that are not set in `state`, but that a real system may fire there. Only
     /// trace validation tries them: exploration and simulation do not.
     ///
@@ -61,20 +95,8 @@ pub trait RuntimeHooks<P: Protocol> {
         Vec::new()
     }
 
-    /// Returns the number of states that a search covers in reasonable time, if steps cost much
-    /// more than a function call. It limits searches whose size the user has not chosen.
-    fn affordable_states(&self) -> Option<usize> {
-        None
-    }
-
     /// Returns the longest time that a message takes in a simulation, if there is a bound.
     fn max_latency(&self) -> Option<Span> {
-        None
-    }
-
-    /// Returns the nodes that are not clients, if the handlers take part in
-    /// `Pacing`. Only then can a run have holds and stalls.
-    fn paced_servers(&self) -> Option<Vec<NodeId>> {
         None
     }
 
@@ -149,12 +171,6 @@ pub trait RuntimeHooks<P: Protocol> {
     fn learns(&self) -> Option<bool> {
         None
     }
-
-    /// Returns whether a search must call all handlers on one thread, because they keep running
-    /// processes there, or depend on the order of the calls.
-    fn needs_one_thread(&self) -> bool {
-        false
-    }
 }
 
 /// The hooks of a plain state machine.
@@ -182,6 +198,10 @@ pub trait Wrapper {
 
 #[warn(clippy::missing_trait_methods, reason = "a wrapper must forward every method")]
 impl<P: Embeds<W::Inner>, W: Wrapper<Outer = P>> RuntimeHooks<P> for W {
+    fn kind(&self) -> RuntimeKind {
+        self.wrapped().runtime().kind()
+    }
+
     fn profile(&self) -> RuntimeProfile {
         self.wrapped().runtime().profile()
     }
@@ -206,26 +226,14 @@ impl<P: Embeds<W::Inner>, W: Wrapper<Outer = P>> RuntimeHooks<P> for W {
         self.wrapped().runtime().describe_choices(P::state_in(state)?)
     }
 
-    fn timeline_rows(&self) -> Option<usize> {
-        self.wrapped().runtime().timeline_rows()
-    }
-
     fn optional_timers(&self, state: &P::State) -> Vec<P::Timer> {
         let Some(state) = P::state_in(state) else { return Vec::new() };
         let timers = self.wrapped().runtime().optional_timers(state);
         map_vec(&timers, |timer| P::timer_of(timer.clone()))
     }
 
-    fn affordable_states(&self) -> Option<usize> {
-        self.wrapped().runtime().affordable_states()
-    }
-
     fn max_latency(&self) -> Option<Span> {
         self.wrapped().runtime().max_latency()
-    }
-
-    fn paced_servers(&self) -> Option<Vec<NodeId>> {
-        self.wrapped().runtime().paced_servers()
     }
 
     fn flow(&self, message: &P::Message) -> Option<Flow> {
@@ -279,9 +287,5 @@ impl<P: Embeds<W::Inner>, W: Wrapper<Outer = P>> RuntimeHooks<P> for W {
 
     fn learns(&self) -> Option<bool> {
         self.wrapped().runtime().learns()
-    }
-
-    fn needs_one_thread(&self) -> bool {
-        self.wrapped().runtime().needs_one_thread()
     }
 }

@@ -138,7 +138,7 @@ impl Call {
         discriminant(subject).hash(&mut variant);
         let key = (type_name::<P>().as_ptr() as u64) << 16 | (cause as u64) << 13 | variant.0;
         if !publish(key, me, from) {
-            let is_watched = protocol.runtime().profile().search_states.is_none();
+            let is_watched = !protocol.runtime().kind().is_programs();
             let cause = match (cause, protocol.as_transitions()) {
                 (Cause::Timeout, Some(_)) => Cause::Transitions,
                 _ => cause,

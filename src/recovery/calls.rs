@@ -141,7 +141,7 @@ impl InternedParts<'_> {
             .collect();
         // The samples of a program include its faults.
         let has_samples = self.out.choices.recorded.iter().any(|choice| choice.of == 0)
-            && !self.scenario.runs_programs();
+            && !self.scenario.runtime_kind().is_programs();
         self.has_samples |= has_samples;
         let outcome = RecoveryOutcome {
             has_samples,

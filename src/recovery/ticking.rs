@@ -21,7 +21,7 @@ pub(super) struct Ticking {
 impl Ticking {
     /// Returns `None` for `stabilizes`, where a run that ends could be a pass.
     pub(super) fn new(scenario: &AnyScenario, rules: RecoveryRules) -> Option<Ticking> {
-        (scenario.profile().is_service && !rules.is_stability()).then(|| Ticking {
+        (scenario.runtime_kind().is_service() && !rules.is_stability()).then(|| Ticking {
             timeouts: rules.config.timeouts.max(MIN_TIMEOUTS),
             known: Mutex::default(),
         })

@@ -75,7 +75,7 @@ pub(crate) fn simulated_facts(
     let mut facts = Facts {
         bounds: scenario.simulation_bounds(),
         notes: simulated.notes.clone(),
-        programs: scenario.runs_programs().then_some(simulated.programs),
+        programs: scenario.runtime_kind().is_programs().then_some(simulated.programs),
         tail: simulated.tail,
         waits_for_slow_runs: scenario.waits_for_slow_runs(),
         omitted: simulated.evidence.omitted.clone(),
@@ -99,7 +99,9 @@ pub(crate) fn simulated_facts(
     // A counterexample has the remedy as its hint.
     let has_no_steps = |it: &Failure| it.violation.invariant == DETERMINISTIC && !it.replays;
     let is_unconfirmed = simulated.failure.is_none() && simulated.unreplayable.is_some();
-    if scenario.is_model() && (is_unconfirmed || simulated.failure.iter().any(has_no_steps)) {
+    if scenario.runtime_kind().is_model()
+        && (is_unconfirmed || simulated.failure.iter().any(has_no_steps))
+    {
         notes.push(remedy(scenario).to_string());
     }
     notes.extend(audit_note(scenario, &simulated.verdict));

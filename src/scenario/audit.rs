@@ -4,6 +4,7 @@
 use crate::invariants::InvariantError;
 use crate::protocol::profile::RuntimeProfile;
 use crate::protocol::runtime::RuntimeFault;
+use crate::protocol::runtime::RuntimeKind;
 use crate::protocol::{Node, NodeId, Nodes, Protocol, Span};
 use crate::scenario::text::intern;
 use crate::scenario::verdict::Omission;
@@ -176,6 +177,11 @@ impl<P: Protocol> Goal<P> {
 }
 
 impl<P: Protocol> Scenario<P> {
+    /// Returns what the nodes are: state machines, async services or real programs.
+    pub(crate) fn runtime_kind(&self) -> RuntimeKind {
+        self.protocol.runtime().kind()
+    }
+
     pub(crate) fn profile(&self) -> RuntimeProfile {
         self.protocol.runtime().profile()
     }
@@ -183,17 +189,6 @@ impl<P: Protocol> Scenario<P> {
     /// Returns the omission if the runtime cannot produce the requested schedules.
     pub(crate) fn missing_schedules(&self, is_search: bool) -> Option<Omission> {
         self.protocol.runtime().missing_schedules(is_search).map(Omission::Unchecked)
-    }
-
-    /// Returns whether the nodes are real programs, which run on a simulated kernel.
-    pub(crate) fn runs_programs(&self) -> bool {
-        self.profile().runs_programs()
-    }
-
-    /// Whether the nodes are neither processes nor bound by the latency of a real network.
-    pub(crate) fn is_model(&self) -> bool {
-        let runtime = self.protocol.runtime();
-        !self.runs_programs() && !runtime.needs_one_thread() && runtime.max_latency().is_none()
     }
 
     /// Returns the policy of the audit, if runs have one.

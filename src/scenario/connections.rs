@@ -72,7 +72,7 @@ impl<P: Protocol> Scenario<P> {
             (protocol.connections().is_some(), "the scenario already has them"),
             (protocol.byzantine_nodes().is_some(), "a Byzantine node's messages use no link"),
             (protocol.as_transitions().is_some(), "a transition system has no messages"),
-            (self.runs_programs(), "real programs bring their own network"),
+            (self.runtime_kind().is_programs(), "real programs bring their own network"),
             (
                 protocol.runtime().scheduled_like(protocol).is_some(),
                 "an async service has no handler for the end of one: keep the default, \

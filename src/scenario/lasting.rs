@@ -25,7 +25,7 @@ impl<P: Protocol> Scenario<P> {
         let Faults { crashes, restarts, .. } = self.faults;
         match self.stay_down {
             StayDown::AtMost(max) | StayDown::OnlyCase(max) => max,
-            StayDown::ByBudget if restarts > 0 && self.runs_programs() => 0,
+            StayDown::ByBudget if restarts > 0 && self.runtime_kind().is_programs() => 0,
             StayDown::ByBudget => crashes.saturating_sub(restarts),
         }
     }
@@ -91,7 +91,10 @@ impl<P: Protocol> Scenario<P> {
         // `FaultKinds::wipes` alone states no number.
         let wipes = Some(self.faults.wipes).filter(|max| (1..Faults::ANY).contains(max));
         let wipes = wipes.map(|max| max.saturating_sub(self.count_in_prefix(&Act::Wiped)));
-        LastingFaults { crashes, wipes: if self.runs_programs() { None } else { wipes } }
+        LastingFaults {
+            crashes,
+            wipes: if self.runtime_kind().is_programs() { None } else { wipes },
+        }
     }
 }
 

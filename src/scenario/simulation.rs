@@ -425,7 +425,7 @@ impl<P: Protocol> Scenario<P> {
         let config = &self.simulation;
         config.progress.as_ref().is_some_and(|goal| goal.deadline.is_none() && goal.audit.is_none())
             && !config.has_given_length()
-            && !self.runs_programs()
+            && !self.runtime_kind().is_programs()
     }
 
     /// Returns the function that matches events to requests, if simulated clients wait for answers.
@@ -437,7 +437,7 @@ impl<P: Protocol> Scenario<P> {
     /// Whether simulated clients repeat their scripts.
     pub(crate) fn repeats(&self) -> bool {
         let config = &self.simulation;
-        let needs_requests = config.progress.is_some() || self.runs_programs();
+        let needs_requests = config.progress.is_some() || self.runtime_kind().is_programs();
         !self.generates_all_requests()
             && config.repeats.unwrap_or(needs_requests && !self.waits_without_retries())
     }

@@ -45,7 +45,7 @@ impl Allowed {
         source: Source<'_>,
     ) -> Allowed {
         // Programs have the rules of `costly`, and a nondeterministic handler does not repeat.
-        if scenario.runs_programs() || violation.invariant == DETERMINISTIC {
+        if scenario.runtime_kind().is_programs() || violation.invariant == DETERMINISTIC {
             return Allowed::default();
         }
         let max_down = max_down(scenario, trace, violation);

@@ -65,7 +65,7 @@ impl ExtraFaults {
         trace: &'t [AnyStep],
     ) -> Option<&'t AnyStep> {
         // The kernel of a program also drops and retransmits packets by itself.
-        if scenario.runs_programs() {
+        if scenario.runtime_kind().is_programs() {
             return None;
         }
         let prefix = scenario.prefix.as_ref().map_or(&[][..], |(_, steps)| steps);

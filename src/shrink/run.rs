@@ -64,7 +64,7 @@ pub(crate) fn shrink_confirmed(
     observer: &mut dyn Observer,
 ) -> ShrunkRun {
     let invariant = &violation.invariant.clone();
-    let is_costly = scenario.runs_programs();
+    let is_costly = scenario.runtime_kind().is_programs();
     let max_runs = if is_costly { effort.tries } else { effort.tries / 100 };
     let before = run.steps as usize;
     let mut shrinker = Shrinker::new(scenario, run, violation, known, effort, observer);

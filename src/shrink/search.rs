@@ -100,7 +100,8 @@ fn search(
 ) -> Option<Exploration> {
     // To reach a state of programs, their steps are repeated from the start.
     let steps = shrinker.failing.steps() as u64;
-    let state_cost = if bounded.runs_programs() { costly::cost(bounded, steps) } else { 1 };
+    let state_cost =
+        if bounded.runtime_kind().is_programs() { costly::cost(bounded, steps) } else { 1 };
     let states = (states as u64).min(shrinker.budget.left() / state_cost) as usize;
     if !has_at_most_starts(bounded, states) {
         return None;

@@ -52,7 +52,8 @@ impl StepBudget {
             Some(states) => costly::step_budget(states, length),
             None => STEPS + STEPS_PER_STEP * length as u64,
         };
-        let poll_cost = (!scenario.runs_programs()).then(|| poll_cost(scenario, invariant));
+        let poll_cost =
+            (!scenario.runtime_kind().is_programs()).then(|| poll_cost(scenario, invariant));
         StepBudget { spent: Arc::default(), limit, poll_cost }
     }
 

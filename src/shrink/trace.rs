@@ -94,7 +94,10 @@ pub(crate) fn shrink_trace(
     let origin = if let Source::Run(origin) = source { Some(origin) } else { None };
     let failing = trace[..steps].to_vec();
     let mut shrinker = Shrinker::new(scenario, failing, violation, known, effort, observer);
-    if origin.is_some() && !scenario.runs_programs() && effort.states == Effort::default().states {
+    if origin.is_some()
+        && !scenario.runtime_kind().is_programs()
+        && effort.states == Effort::default().states
+    {
         shrinker.effort.states = STATES_FOR_RUNS;
     }
     let (mut in_order, mut has_recipes) = (None, false);
@@ -109,7 +112,7 @@ pub(crate) fn shrink_trace(
         if sampled.is_some() || !input_seeds.is_empty() && scenario.has_random_inputs() {
             scenario.learn_recipes(sampled.unwrap_or_default());
             scenario.add_recipes(trace, input_seeds);
-            has_recipes = invariant != DETERMINISTIC && !scenario.runs_programs();
+            has_recipes = invariant != DETERMINISTIC && !scenario.runtime_kind().is_programs();
         }
         shrinker.allowed =
             Allowed::of(&shrinker.scenario, &trace[..steps], &shrinker.violation, source);
@@ -123,7 +126,7 @@ pub(crate) fn shrink_trace(
         shrinker.with_optional_steps(25, Shrinker::remove_nodes);
         shrinker.stage("scenario");
         let origin = origin.filter(|_| shrinker.scenario.nodes == scenario.nodes);
-        if scenario.runs_programs() {
+        if scenario.runtime_kind().is_programs() {
             return costly::shrink(shrinker, origin);
         }
         if let Some(origin) = origin {

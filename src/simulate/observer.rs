@@ -17,7 +17,7 @@ pub(crate) const GRACE: Duration = Duration::from_millis(700);
 /// Returns how long recording and rendering a violation may go on after a limit was reached. Real
 /// programs need seconds for each replay.
 pub(crate) fn grace_for(scenario: &AnyScenario) -> Duration {
-    if scenario.runs_programs() { Duration::from_secs(120) } else { GRACE }
+    if scenario.runtime_kind().is_programs() { Duration::from_secs(120) } else { GRACE }
 }
 
 /// The number of polls between two evaluations of an interrupt.

@@ -196,7 +196,7 @@ pub(super) fn run_simulation(
     observer.threads = threads;
     if shrink_tries.is_some() {
         observer.shrink_limit = Duration::MAX;
-    } else if scenario.runs_programs() {
+    } else if scenario.runtime_kind().is_programs() {
         observer.shrink_limit = COSTLY_SHRINK_LIMIT;
     }
 
@@ -345,7 +345,7 @@ impl AnyScenario {
 
 /// Joins bounds and assumptions. Real programs have too many for one line.
 fn list_bounds(scenario: &AnyScenario, items: &[String]) -> String {
-    let wraps = scenario.profile().has_timeline();
+    let wraps = scenario.runtime_kind().is_programs();
     let mut lines: Vec<String> = Vec::new();
     for item in items {
         match lines.last_mut() {

@@ -42,7 +42,7 @@ pub(super) fn save_and_describe(
 ) -> String {
     // A diagram would end at the first step that differs.
     if file.invariant == DETERMINISTIC
-        && !scenario.profile().has_timeline()
+        && !scenario.runtime_kind().is_programs()
         && replay_all(scenario, &file.steps).is_err()
     {
         let heading = heading(scenario, file, &file.render(scenario));

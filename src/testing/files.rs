@@ -170,7 +170,7 @@ fn play_page(scenario: &AnyScenario, file: &Counterexample) -> Option<String> {
         play.page(&path)
     };
 
-    let has_costly_steps = scenario.profile().search_states.is_some();
+    let has_costly_steps = scenario.runtime_kind().is_programs();
     let time = has_costly_steps.then_some(MAX_PLAY_TIME);
     let watcher = LimitWatcher::new(time, None, || false, |_| String::new());
     watcher.interrupt(Duration::ZERO).run(whole_run).ok()

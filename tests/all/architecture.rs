@@ -240,7 +240,7 @@ fn only_the_reader_of_format_1_parses_a_reason() {
 
 #[test]
 fn only_the_costs_of_a_check_ask_what_is_checked() {
-    let kinds = ["is_model", "runs_programs", "profile", "usage", "byzantine_nodes"];
+    let kinds = ["runtime_kind", "profile", "usage", "byzantine_nodes"];
     assert_eq!(with_words(&sources("src/check"), &kinds), ["src/check/costs.rs"]);
 }
 
@@ -342,12 +342,14 @@ fn dependencies_point_one_way() {
 }
 
 #[test]
-fn the_engine_treats_a_runtime_as_its_profile_says() {
+fn the_engine_treats_a_runtime_as_its_kind_and_profile_say() {
     let engine = sources("src");
-    let mut users = with_words(&engine, &["affordable_states", "timeline_rows", "paced_servers"]);
-    // Searches read two hooks that no profile changes.
-    users.retain(|path| !path.starts_with("src/explore/") && !path.starts_with("src/check/"));
-    assert_eq!(users, ["src/protocol/profile.rs", "src/protocol/runtime.rs"]);
+    // What the nodes are is a `RuntimeKind`, and does not follow from a setting.
+    let guesses = ["search_states", "profile().rows", "max_latency()"]
+        .map(|setting| [format!("{setting}.is_some()"), format!("{setting}.is_none()")]);
+    let guesses = Vec::from_iter(guesses.as_flattened().iter().map(String::as_str));
+    assert_eq!(with_parts(&engine, &guesses), [""; 0], "use `runtime_kind`");
+
     let users = with_words(&engine, &["failure_policy"]);
     assert_eq!(users, ["src/scenario/audit.rs", "src/shrink/costly/plan.rs"]);
 }

@@ -6,7 +6,9 @@ mod recorded_files;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use splitbrain::engine::{Choices, Data, Written};
-use splitbrain::internal::{Activity, Flow, RuntimeFault, RuntimeHooks, RuntimeProfile};
+use splitbrain::internal::{
+    Activity, Flow, RuntimeFault, RuntimeHooks, RuntimeKind, RuntimeProfile,
+};
 use splitbrain::invariants::interrupt::abandon;
 use splitbrain::{Disk, NodeId, Outbox, Protocol, Scenario, Span};
 
@@ -312,8 +314,19 @@ impl<P: Program> Protocol for Process<P> {
 }
 
 impl<P: Program> RuntimeHooks<Self> for Process<P> {
+    fn kind(&self) -> RuntimeKind {
+        RuntimeKind::Programs
+    }
+
     fn profile(&self) -> RuntimeProfile {
-        let mut profile = RuntimeProfile::of(self);
+        let is_supervised = self.settings.supervision.is_some();
+        let nodes = (0..self.settings.hosts.len()).map(NodeId::at);
+        let servers = nodes.filter(|node| self.program.is_server(*node));
+
+        let mut profile = RuntimeProfile::default();
+        profile.search_states = Some(DEFAULT_STATE_LIMIT);
+        profile.rows = Some(if is_supervised { SUPERVISED_TIMELINE_ROWS } else { TIMELINE_ROWS });
+        profile.servers = self.settings.model.is_paced_by_effects().then(|| servers.collect());
         profile.longest_fault = self.settings.longest_fault;
         profile.alternates_failovers = self.settings.model.alternates_failovers();
         profile.fingerprint_salt = self.settings.model.fingerprint_salt();
@@ -354,30 +367,12 @@ impl<P: Program> RuntimeHooks<Self> for Process<P> {
         Some(Process { program: self.program.clone(), settings })
     }
 
-    fn timeline_rows(&self) -> Option<usize> {
-        Some(if self.settings.supervision.is_some() {
-            SUPERVISED_TIMELINE_ROWS
-        } else {
-            TIMELINE_ROWS
-        })
-    }
-
     fn for_saving(&self) -> Option<Self> {
         self.has_executables().then(|| self.clone().record_files().clone())
     }
 
-    fn affordable_states(&self) -> Option<usize> {
-        Some(DEFAULT_STATE_LIMIT)
-    }
-
     fn max_latency(&self) -> Option<Span> {
         self.settings.network_latency
-    }
-
-    fn paced_servers(&self) -> Option<Vec<NodeId>> {
-        let nodes = (0..self.settings.hosts.len()).map(NodeId::at);
-        let servers = nodes.filter(|node| self.program.is_server(*node));
-        self.settings.model.is_paced_by_effects().then(|| servers.collect())
     }
 
     fn flow(&self, packet: &Packet<P>) -> Option<Flow> {
@@ -396,9 +391,5 @@ impl<P: Program> RuntimeHooks<Self> for Process<P> {
         is_late: bool,
     ) -> bool {
         *timer != Timer::Wake || machine.adapt_wake(choices, is_late)
-    }
-
-    fn needs_one_thread(&self) -> bool {
-        true
     }
 }

@@ -23,7 +23,10 @@ pub(super) fn needless_losses(
     run: &FailingRun,
 ) -> Vec<usize> {
     // A connection cannot lose single messages.
-    if run.dropped < 2 || scenario.protocol.connections().is_some() || scenario.runs_programs() {
+    if run.dropped < 2
+        || scenario.protocol.connections().is_some()
+        || scenario.runtime_kind().is_programs()
+    {
         return Vec::new();
     }
     let fails_despite = |arriving: &[usize]| {

@@ -193,7 +193,8 @@ impl CompactDiagram {
             observed,
             pinned,
             is_unstable,
-            has_machines: scenario.is_model() && scenario.protocol.usage().has_machine(),
+            has_machines: scenario.runtime_kind().is_model()
+                && scenario.protocol.usage().has_machine(),
             states,
             initial_roles: states::initial_roles(&trace),
             ..CompactDiagram::from_trace(trace)
@@ -209,7 +210,8 @@ impl CompactDiagram {
         excerpts.iter_mut().chain([&mut run.trace]).for_each(|part| name_remarks(scenario, part));
         CompactDiagram {
             excerpts,
-            has_machines: scenario.is_model() && scenario.protocol.usage().has_machine(),
+            has_machines: scenario.runtime_kind().is_model()
+                && scenario.protocol.usage().has_machine(),
             open_requests: run.open_requests(scenario),
             states: states::final_states(scenario, &run.trace, &run.world, None, &[], false),
             legend: legend(scenario, &run.trace),

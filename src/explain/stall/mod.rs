@@ -155,7 +155,7 @@ fn render_end(
 pub(crate) fn describe_plan(scenario: &AnyScenario, plan: &Plan) -> String {
     let mut plan = plan.clone();
     let workload = &mut plan.workload;
-    if scenario.profile().has_timeline() && !scenario.profile().has_workload {
+    if scenario.runtime_kind().is_programs() && !scenario.profile().has_workload {
         workload.clients = 0;
     } else if !scenario.generates_requests() {
         workload.clients = scenario.scripted_clients();

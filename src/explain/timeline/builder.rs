@@ -59,7 +59,7 @@ impl Builder<'_> {
     /// Adds the step that has filled `out`. The first start of a node has no `act`.
     fn add_step(&mut self, step: usize, node: NodeId, act: Option<&AnyAct>, out: &mut AnyOutbox) {
         let mut activities = out.choices.activities.replace(Vec::new()).unwrap_or_default();
-        if !self.scenario.profile().has_timeline() {
+        if !self.scenario.runtime_kind().is_programs() {
             activities = self.plain_activities(act, out);
         }
         let time = activities.iter().rev().find_map(|activity| match activity {

@@ -94,7 +94,7 @@ pub(super) fn qualify(scenario: &AnyScenario, limits: &Limits) -> Result<(), Str
     let obstacles = [
         (protocol.as_transitions().is_some(), "a transition system has no messages"),
         (
-            runtime.needs_one_thread() || runtime.learns().is_some(),
+            runtime.kind().needs_one_thread() || runtime.learns().is_some(),
             "the nodes run services or programs",
         ),
         (scenario.links == Links::Fifo, "the links are FIFO"),

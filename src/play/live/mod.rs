@@ -105,7 +105,7 @@ impl Play {
 
     /// Whether a simulation can continue any trace. A runtime keeps times that steps do not have.
     pub(super) fn can_run(&self) -> bool {
-        self.scenario.is_model()
+        self.scenario.runtime_kind().is_model()
     }
 }
 

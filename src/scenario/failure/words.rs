@@ -22,7 +22,7 @@ impl Violation {
         }
 
         // A process knows only host names, so its panic has no ids.
-        if self.is_handler_panic() && scenario.profile().has_timeline() {
+        if self.is_handler_panic() && scenario.runtime_kind().is_programs() {
             let (before, after) = self.details.words();
             return scenario.with_node_names(&before) + self.own_text() + after;
         }

@@ -27,7 +27,7 @@ impl TraceShrinker<'_> {
         trace: &[AnyStep],
         violation: &Violation,
     ) -> bool {
-        if !scenario.runs_programs() {
+        if !scenario.runtime_kind().is_programs() {
             return true;
         }
         if adds_power_failure(&self.scenario, &self.failing, trace) {

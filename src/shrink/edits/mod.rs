@@ -49,7 +49,7 @@ pub(super) fn are_cheap(shrinker: &TraceShrinker<'_>) -> bool {
 }
 
 fn are_repeatable(shrinker: &TraceShrinker<'_>) -> bool {
-    !shrinker.scenario.runs_programs() && shrinker.violation.invariant != DETERMINISTIC
+    !shrinker.scenario.runtime_kind().is_programs() && shrinker.violation.invariant != DETERMINISTIC
 }
 
 /// Edits the trace until it has not become shorter for a while. No timer fires more often than in

@@ -42,7 +42,10 @@ impl Announcement {
         observer: &mut dyn Observer,
     ) {
         let (scenario, invariant) = (runner.prepared.scenario, &violation.invariant);
-        if self.run.is_some() || !scenario.runs_programs() || invariant == DETERMINISTIC {
+        if self.run.is_some()
+            || !scenario.runtime_kind().is_programs()
+            || invariant == DETERMINISTIC
+        {
             return;
         }
         self.run = Some(entry.run);

@@ -40,7 +40,7 @@ impl Runner<'_> {
     ) -> Vec<Result<Round, Unfinished>> {
         let Campaign { threads, keep_going, .. } = *self.campaign;
         let pool = Pool::new(first..first + count, u64::MAX);
-        let cancels = threads > 1 && self.prepared.scenario.runs_programs();
+        let cancels = threads > 1 && self.prepared.scenario.runtime_kind().is_programs();
         let execute = |index, on_failure: &mut dyn FnMut(Entry, Violation)| {
             let interrupt = if cancels { pool.interrupt(index, limits) } else { limits.clone() };
             let round = abandoned::attempt(&interrupt, || self.round(index));
@@ -103,7 +103,7 @@ impl CampaignTotals {
         let mut stopped = None;
         let mut interrupt = observer.interrupt(Duration::ZERO);
         let mut last_start = Interrupt::default();
-        let runs_programs = runner.prepared.scenario.runs_programs();
+        let runs_programs = runner.prepared.scenario.runtime_kind().is_programs();
         if runs_programs && campaign.until == Until::Enough {
             let [soft, hard] = observer.deadlines();
             last_start = soft;

@@ -31,7 +31,8 @@ impl Fitted {
         Fitted {
             fault_phase: longest(counts.longest_fault_phase_micros),
             // Programs get extra time for their backoff, which has a note of its own.
-            is_extended: counts.longest_recovery_micros > 0 && !scenario.runs_programs(),
+            is_extended: counts.longest_recovery_micros > 0
+                && !scenario.runtime_kind().is_programs(),
             slowest_recovery: longest(counts.slowest_progress_micros),
             is_scaled: false,
             is_shortened: counts.shortened_fault_phases > 0,
@@ -58,7 +59,7 @@ impl Fitted {
         let faults = self
             .fault_phase
             .filter(|time| self.is_scaled || *time > scenario.simulation.max_fault_phase());
-        let cause = match scenario.profile().is_service {
+        let cause = match scenario.runtime_kind().is_service() {
             true => "some simulated runs have idle gaps",
             false => "simulated runs are fitted to the timers",
         };
@@ -93,8 +94,11 @@ impl Fitted {
             ))
         });
         let unfired = Some(self.timers.unfired()).filter(|kinds| !kinds.is_empty());
-        let note =
-            if scenario.profile().is_service { Note::UnendedSleeps } else { Note::UnfiredTimers };
+        let note = if scenario.runtime_kind().is_service() {
+            Note::UnendedSleeps
+        } else {
+            Note::UnfiredTimers
+        };
         [shortened, self.skipped_ticks(), unfired.map(note)].into_iter().flatten().collect()
     }
 

@@ -335,7 +335,7 @@ impl Simulation {
             self.untested.extend(to_strings(&self.fitted.untested(scenario)));
             self.notes.extend(self.fitted.notes(scenario));
         }
-        if scenario.runs_programs() {
+        if scenario.runtime_kind().is_programs() {
             self.confirm(&runner.prepared, interrupt);
         }
     }

@@ -42,7 +42,7 @@ impl RoundSource {
         limited.simulation.steps = max_steps.min(scenario.simulation.steps);
         let fit = Fit::of(&limited, &PlanStrategy::of(&limited));
         let fitted = FittedStrategies::new(scenario, &PlanStrategy::of(scenario), &fit);
-        if !scenario.runs_programs() {
+        if !scenario.runtime_kind().is_programs() {
             // Otherwise their work would count for whichever round needs them first.
             fitted.measure_profiles(scenario);
         }

@@ -36,7 +36,7 @@ pub(super) fn record_failure(
     let record = || Interrupt::default().run(|| record_and_confirm(runner, entry, failed));
     let violation = match interrupt.run(record) {
         Ok(Ok(failure)) => return failure,
-        Ok(Err(why)) if runner.prepared.scenario.runs_programs() => {
+        Ok(Err(why)) if runner.prepared.scenario.runtime_kind().is_programs() => {
             unrepeatable(entry.run, failed, &why)
         }
         Ok(Err(_)) | Err(_) => failed.clone(),
@@ -128,7 +128,7 @@ fn record_and_confirm(runner: &Runner<'_>, entry: &Entry, failed: &Violation) ->
         (failure, confirmation) = (divergence, Confirmation::Replays);
     }
 
-    if scenario.runs_programs() {
+    if scenario.runtime_kind().is_programs() {
         // A signed reason quotes the program's output, which must repeat too.
         let is_same = if failed.is_signed() {
             failure == *failed

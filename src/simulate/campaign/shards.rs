@@ -85,7 +85,8 @@ pub(crate) fn append(
     let mut shard_kinds = FailureKinds::new(scenario, usize::MAX);
     // The shard of another release is still reported, but the sum must not be resumed. Releases also
     // add to the evidence that a pass of programs needs.
-    let has_other_checks = scenario.runs_programs() && shard.check_compatible(&runner).is_err();
+    let has_other_checks =
+        scenario.runtime_kind().is_programs() && shard.check_compatible(&runner).is_err();
     let has_other_revision = shard.revision != CampaignState::REVISION;
     if has_other_revision || has_other_checks {
         part.load(shard, &range)?;

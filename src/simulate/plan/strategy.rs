@@ -113,7 +113,9 @@ impl PlanStrategy {
             allows_long_delays: scenario.allows_long_delays(),
             rules: PlanRules {
                 limits_latency: config.progress.is_some()
-                    && config.recovery_latency.map_or(scenario.is_model(), |it| it < Latency::MOST),
+                    && config
+                        .recovery_latency
+                        .map_or(scenario.runtime_kind().is_model(), |it| it < Latency::MOST),
                 ..PlanRules::default()
             },
             plans: Plans::Drawn,

@@ -52,7 +52,7 @@ impl<P: Protocol> Scenario<P> {
     /// Whether this is a model in which a message may be delayed for any time.
     pub(in crate::simulate) fn allows_long_delays(&self) -> bool {
         let kinds = self.simulated_faults();
-        (kinds.pauses || kinds.slow) && self.is_model()
+        (kinds.pauses || kinds.slow) && self.runtime_kind().is_model()
     }
 }
 

@@ -116,7 +116,7 @@ impl Delays {
 impl<P: Protocol> Scenario<P> {
     /// Returns whether the timers are those of a model, and not of a runtime or a transition system.
     pub(crate) fn has_model_timers(&self) -> bool {
-        self.is_model() && self.protocol.as_transitions().is_none()
+        self.runtime_kind().is_model() && self.protocol.as_transitions().is_none()
     }
 
     /// Returns whether runs are fitted to the timers.
@@ -244,7 +244,7 @@ impl PlanStrategy {
     /// Returns whether its runs can be [varied](Fit::varied).
     pub(in crate::simulate) fn can_vary<P: Protocol>(&self, scenario: &Scenario<P>) -> bool {
         !matches!(self.plans, Plans::Given(_))
-            && !scenario.runs_programs()
+            && !scenario.runtime_kind().is_programs()
             && self.fault_phase > Span::ZERO
     }
 

@@ -101,7 +101,7 @@ impl Run<'_> {
     pub(super) fn end_storm(&mut self) {
         self.limits.storm_check += STORM_STEPS;
         let (scenario, Tally { steps, delivered, .. }) = (self.scenario, &self.outcome.tally);
-        if !scenario.is_model()
+        if !scenario.runtime_kind().is_model()
             || scenario.simulation.steps > DEFAULT_STEPS
             || steps.saturating_sub(*delivered) > steps / STORM_RATIO / scenario.nodes.pow(2) as u64
         {

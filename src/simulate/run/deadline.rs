@@ -231,7 +231,7 @@ impl Run<'_> {
         if extends {
             self.deadline.length = most.min(length * 2);
             // The state of a service never repeats.
-            if self.may_doubt() && self.scenario.is_model() {
+            if self.may_doubt() && self.scenario.runtime_kind().is_model() {
                 self.deadline.novelty.get_or_insert_default().resume(self.now);
             }
             // This run seems to stall, which is worth more steps than the others get.

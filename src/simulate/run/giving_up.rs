@@ -45,7 +45,7 @@ impl Run<'_> {
         let timeout = match self.wait_of(client) {
             // Such a run has no recovery phase, for which the client could save its next request.
             Wait::Over if self.scenario.simulation.progress.is_none() => {
-                return !self.scenario.runs_programs();
+                return !self.scenario.runtime_kind().is_programs();
             }
             Wait::Over => self.deadline.length / 4,
             // Such a request is more likely just slow.

@@ -1,7 +1,7 @@
 //! The timeline of real programs.
 
 use serde_json::json;
-use splitbrain::internal::{Activity, RuntimeHooks};
+use splitbrain::internal::{Activity, RuntimeHooks, RuntimeKind, RuntimeProfile};
 use splitbrain::play::Play;
 use splitbrain::{Act, NodeId, Nothing, Outbox, Protocol, Scenario, Step, data};
 
@@ -45,8 +45,14 @@ impl Protocol for Exchange {
 }
 
 impl RuntimeHooks<Exchange> for Exchange {
-    fn timeline_rows(&self) -> Option<usize> {
-        Some(10)
+    fn kind(&self) -> RuntimeKind {
+        RuntimeKind::Programs
+    }
+
+    fn profile(&self) -> RuntimeProfile {
+        let mut profile = RuntimeProfile::default();
+        profile.rows = Some(10);
+        profile
     }
 }
 

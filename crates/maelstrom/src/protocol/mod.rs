@@ -7,7 +7,7 @@ mod server;
 use std::sync::Arc;
 
 use splitbrain::engine::Embeds;
-use splitbrain::internal::{Activity, RuntimeHooks};
+use splitbrain::internal::{Activity, RuntimeHooks, RuntimeKind, RuntimeProfile};
 use splitbrain::{NodeId, Nothing, Outbox, Protocol, Span, data};
 use splitbrain_process::{Executable, Machine, Output, Process};
 
@@ -199,6 +199,17 @@ impl Protocol for Cluster {
 }
 
 impl RuntimeHooks<Cluster> for Cluster {
+    fn kind(&self) -> RuntimeKind {
+        RuntimeKind::Programs
+    }
+
+    fn profile(&self) -> RuntimeProfile {
+        let mut profile = RuntimeProfile::default();
+        profile.search_states = self.process.profile().search_states;
+        profile.rows = Some(TIMELINE_ROWS);
+        profile
+    }
+
     fn handles_crashes(&self) -> bool {
         true
     }
@@ -207,18 +218,6 @@ impl RuntimeHooks<Cluster> for Cluster {
         if let State::Server(server) = state {
             server.crash(self, out);
         }
-    }
-
-    fn timeline_rows(&self) -> Option<usize> {
-        Some(TIMELINE_ROWS)
-    }
-
-    fn affordable_states(&self) -> Option<usize> {
-        self.process.affordable_states()
-    }
-
-    fn needs_one_thread(&self) -> bool {
-        true
     }
 }
 

@@ -359,7 +359,7 @@ impl<P: Protocol> Cluster for TypedCluster<'_, P> {
         let Some(log) = self.timer_log else { return };
         let mut log = log.lock().unwrap_or_else(PoisonError::into_inner);
         let scenario = self.scenario;
-        if scenario.profile().is_service {
+        if scenario.runtime_kind().is_service() {
             for node in self.world.nodes.iter() {
                 log.used.add_sleeps(&scenario.protocol.runtime().sleeps(&node.state));
             }

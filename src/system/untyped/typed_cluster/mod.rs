@@ -155,7 +155,7 @@ impl<'a, P: Protocol> TypedCluster<'a, P> {
                 TimerOrder::new(OrderUse::Observed);
                 if *tracks_order { scenario.nodes } else { 0 }
             ],
-            timer_log: (scenario.has_model_timers() || scenario.profile().is_service)
+            timer_log: (scenario.has_model_timers() || scenario.runtime_kind().is_service())
                 .then_some(timer_log),
             input: None,
             goals,
