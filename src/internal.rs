@@ -25,6 +25,7 @@ pub use crate::counterexample::error::{what_has_changed, what_is_wrong};
 pub use crate::counterexample::files::{
     decoded, read, try_to_write, write_atomically, write_to_first_free, write_whole,
 };
+pub use crate::counterexample::listing::FolderListing;
 pub use crate::explain::notation::abbreviate;
 pub use crate::explore::packed::large::identity::has_checkpoint;
 pub use crate::observer::LimitReached;

@@ -15,6 +15,7 @@ pub(crate) mod list_parameter;
 mod listed;
 pub(crate) mod operations;
 mod overrides;
+mod replay;
 mod scenarios;
 pub(crate) mod tables;
 

@@ -313,13 +313,13 @@ fn declared_search(request: &CheckRequest, budget: Budget) -> Rounds {
         let laps = budget.laps(last).into_iter();
         laps.map(move |lap| search(Properties::All, last.min(lap * LEAD)))
     };
-    let mut to_the_end = vec![search(Properties::All, UNLIMITED)];
-    to_the_end.extend(request.suggests_bounds.then_some(Job::ChooseBounds));
+    let to_the_end = vec![search(Properties::All, UNLIMITED)];
 
     // The other scenarios of the model may need its memory.
     let mut first_look = vec![Job::SearchBriefly { work: budget.first_lap / 2, may_reduce: true }];
     first_look.extend(laps(budget.first_look()).chain([Job::StopSearch]));
-    if request.only.is_some() || request.engine == Some(Engine::ExploreDeep) {
+    let needs_no_advice = request.only.is_some() || request.states.is_some();
+    if needs_no_advice || request.engine == Some(Engine::ExploreDeep) {
         return Rounds {
             first_look,
             budget: to_the_end.clone(),

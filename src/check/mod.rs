@@ -12,7 +12,7 @@
 //!   try next. `summary` is the short form for a pass, and `error` says why there is no report.
 //!   `notes` joins the notes of the engines, and `known` the violations that they have set aside.
 //! - `warnings` says what the scenario of a pass did not ask.
-//! - `fix` turns saved counterexamples into requests, and judges their `confirmed` reports.
+//! - `fix` judges whether the violations of saved counterexamples are gone, by `confirmed` reports.
 
 mod advice;
 mod batch;

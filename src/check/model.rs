@@ -13,7 +13,6 @@ use crate::observer::Observer;
 use crate::report::limitations::simulated_facts;
 use crate::report::{Assumption, ExploreReport, SimulateReport, SystemReport};
 use crate::scenario::facts::{Facts, Note};
-use crate::scenario::failure::needs::CheckBudget;
 use crate::scenario::failure::needs::SimulationSetting;
 use crate::shrink::Effort;
 use crate::simulate::{PacedRuns, Sampler};
@@ -143,11 +142,8 @@ impl<'a> ModelCheck<'a> {
         self.last_pass = index.zip(pass);
 
         let scheduled = self.scenarios.iter().find(|(it, _)| it.scenario == declared.name);
-        let (request, settings) = scheduled.expect("it was scheduled");
-        // A scenario that the model lists for both engines must hold beyond its bounds too.
-        let entries = self.model.scenarios().iter().filter(|info| info.name == declared.name);
-        let default_check = (entries.count() > 1).then(|| CheckBudget::new(settings.budget));
-        let given = |simulation| Given { simulation, default_check, ..Given::new(&declared) };
+        let (request, _) = scheduled.expect("it was scheduled");
+        let given = |simulation| Given { simulation, ..Given::new(&declared) };
         Ok(Some(match finding {
             Finding::Explored(mut explored) => {
                 let notes = &mut explored.searched.facts.notes;

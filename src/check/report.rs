@@ -211,13 +211,7 @@ impl CheckState {
     pub(super) fn final_search_finding(&self) -> Option<Conclusion> {
         let is_final =
             self.main.violation().is_some() || (self.main.has_ended && !self.is_violated());
-        let mut result = self.main.result.as_ref().filter(|_| is_final)?.clone();
-        if let Some(climb) = &self.climb
-            && let Some(probe) = climb.chosen().next()
-            && self.request.suggests_bounds
-        {
-            result.searched.facts.suggested_bounds = climb.added(probe).calls;
-        }
+        let result = self.main.result.as_ref().filter(|_| is_final)?.clone();
         Some(explored(&self.scenario, result))
     }
 

@@ -3,9 +3,10 @@
 use crate::catalog::Engine;
 use crate::check::WarningRequest;
 use crate::check::costs::Costs;
+use crate::counterexample::finish::Given;
 use crate::explore::Limits;
 use crate::scenario::DETERMINISTIC;
-use crate::scenario::failure::needs::SimulationSetting;
+use crate::scenario::failure::needs::{CheckBudget, SimulationSetting};
 use crate::simulate::Campaign;
 use crate::system::untyped::AnyScenario;
 
@@ -15,13 +16,11 @@ use crate::system::untyped::AnyScenario;
 pub struct CheckRequest {
     /// The engine that a model's table names for the scenario. The verdict is then that engine's
     /// alone, and a search continues beyond the budget. With `None`, one verdict covers all engines.
-    pub(super) engine: Option<Engine>,
+    pub(crate) engine: Option<Engine>,
     /// The invariant that an enabled bug violates. No other one ends the check.
     pub(super) only: Option<String>,
     /// The number of states at which a declared search gives up, whatever the budget.
     pub(super) states: Option<usize>,
-    /// Whether to look for narrower bounds if it does.
-    pub(super) suggests_bounds: bool,
     /// The budget, as a multiple of the default.
     pub budget: f64,
     /// The number of threads. A test replaces 0 with all cores.
@@ -55,7 +54,6 @@ impl Default for CheckRequest {
             engine: None,
             only: None,
             states: None,
-            suggests_bounds: false,
             budget: 1.0,
             threads: 0,
             memory: None,
@@ -94,6 +92,20 @@ impl CheckRequest {
             Some(false) => SimulationSetting::InputsOnce,
             None => SimulationSetting::AsDeclared,
         }
+    }
+
+    /// Returns a scenario with what the files of its violations record of this request.
+    pub(crate) fn given<'a>(&self, scenario: &'a AnyScenario) -> Given<'a> {
+        let mut given = Given {
+            simulation: self.simulation_setting(),
+            known: scenario.protocol.set_aside(),
+            ..Given::new(scenario)
+        };
+        if self.engine.is_none() {
+            given.budget = (self.budget > 1.0).then(|| CheckBudget::new(self.budget));
+            given.runs = self.campaign().map(|campaign| campaign.runs);
+        }
+        given
     }
 
     /// Returns the simulation that must hold by itself, if there is one.

@@ -28,7 +28,9 @@ use crate::system::untyped::{AnyScenario, AnyStep};
 pub(crate) struct Given<'a> {
     pub(crate) scenario: &'a AnyScenario,
     pub(crate) simulation: SimulationSetting,
-    pub(crate) default_check: Option<CheckBudget>,
+    /// The budget of the check if it exceeds the default, and the runs that it was asked for.
+    pub(crate) budget: Option<CheckBudget>,
+    pub(crate) runs: Option<u64>,
     /// The number of runs that the failure took to find, if a check has tried several seeds.
     pub(crate) effort_to_find: Option<u64>,
     /// The nodes that a short check has let crash, although the user's scenario excludes them.
@@ -43,7 +45,8 @@ impl<'a> Given<'a> {
         Given {
             scenario,
             simulation: SimulationSetting::AsDeclared,
-            default_check: None,
+            budget: None,
+            runs: None,
             effort_to_find: None,
             excluded_crashes: NodeBits::default(),
             known: &[],
@@ -52,8 +55,8 @@ impl<'a> Given<'a> {
 
     /// Returns a scenario with the options of the check that has found the failure of a file.
     pub(crate) fn as_in(file: &Counterexample, scenario: &'a AnyScenario) -> Given<'a> {
-        let FindingCheck { simulation, default_check, .. } = file.check();
-        Given { simulation, default_check, ..Given::new(scenario) }
+        let FindingCheck { simulation, budget, runs, .. } = file.check();
+        Given { simulation, budget, runs, ..Given::new(scenario) }
     }
 
     /// Returns whether runs are costly, and the shrinker executes them just as `confirm` does.
@@ -107,6 +110,7 @@ impl FailingRun {
 }
 
 /// A confirmed counterexample.
+#[derive(Clone)]
 pub(crate) struct Finished {
     /// The user's scenario, with the nodes that remain.
     pub(crate) scenario: AnyScenario,
@@ -124,7 +128,7 @@ impl Finished {
 }
 
 /// The statistics of shrinking.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Shrinking {
     /// The number of replays and runs.
     pub(crate) tries: u64,
@@ -268,8 +272,8 @@ fn record(
     needs.later = later_faults(&facts.clone().needing(needs), &steps, scenario, observer);
 
     let mut file = Counterexample::new(scenario, steps, facts.needing(needs), found_by, minimality);
-    let Given { default_check, simulation, effort_to_find, .. } = given;
-    file.recorded.check = FindingCheck { default_check, simulation, effort_to_find };
+    let Given { budget, runs, simulation, effort_to_find, .. } = given;
+    file.recorded.check = FindingCheck { budget, runs, simulation, effort_to_find, ..file.check() };
     file.recorded.input_seeds = input_seeds;
     Counterexample { run, ..file }
 }

@@ -12,6 +12,7 @@ pub(crate) mod findings;
 pub(crate) mod finish;
 mod format;
 mod hints;
+pub(crate) mod listing;
 mod recorded;
 mod replay;
 mod validate;
@@ -131,6 +132,8 @@ impl<P: Protocol> Counterexample<P> {
         minimality: Minimality,
     ) -> Counterexample<P> {
         let saved = scenario.protocol.runtime().for_saving();
+        let mut recorded = Recorded::of(&violation);
+        recorded.check.timing_assumptions = scenario.timing_assumptions.len();
         Counterexample {
             format: FORMAT.to_string(),
             version: VERSION,
@@ -141,7 +144,7 @@ impl<P: Protocol> Counterexample<P> {
             nodes: scenario.nodes,
             links: scenario.links,
             protocol: saved.unwrap_or_else(|| scenario.protocol.clone()),
-            recorded: Recorded::of(&violation),
+            recorded,
             invariant: violation.invariant,
             reason: violation.reason,
             found_by,
@@ -178,6 +181,15 @@ impl<P: Protocol> Counterexample<P> {
         self.recorded.check
     }
 
+    /// Returns the number of simulated runs that it took to find its bug, or 0 if it took none.
+    pub(crate) fn runs_to_find(&self) -> u64 {
+        let own = match self.found_by {
+            FoundBy::Simulate { run, .. } => RunId::of(run).timed().saturating_add(1),
+            FoundBy::Explore | FoundBy::Hand => 0,
+        };
+        own.max(self.check().effort_to_find.unwrap_or(0))
+    }
+
     /// Returns how to simulate `scenario` so that its clients send what those of the file have sent.
     pub(crate) fn simulation_in(&self, scenario: &Scenario<P>) -> SimulationSetting {
         let sent = |id: u8| {
@@ -195,6 +207,12 @@ impl<P: Protocol> Counterexample<P> {
             SimulationSetting::AsDeclared if has_repeats => SimulationSetting::InputsRepeat,
             recorded => recorded,
         }
+    }
+
+    /// Returns whether `scenario` has gained a timing assumption. Format 1 does not say.
+    pub(crate) fn has_fewer_timing_assumptions(&self, scenario: &Scenario<P>) -> bool {
+        !self.recorded.is_migrated()
+            && self.check().timing_assumptions < scenario.timing_assumptions.len()
     }
 
     pub(crate) fn needs(&self) -> Needs {

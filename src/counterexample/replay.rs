@@ -10,6 +10,7 @@ use crate::explain::{
     run_to_itf, run_to_svg, to_itf, trace_to_svg, unrecovered_to_itf,
 };
 use crate::protocol::{Act, Links, NodeId, Protocol, Step};
+use crate::scenario::failure::needs::SimulationSetting;
 use crate::scenario::{DETERMINISTIC, Invariant, InvariantKind, Scenario, Violation};
 use crate::simulate::Rerun;
 use crate::system::Replay;
@@ -210,18 +211,36 @@ impl Counterexample {
 
     /// Returns a copy with today's account of the same failure.
     #[inline]
-    pub(crate) fn reworded(&self, failure: &Violation) -> Counterexample {
+    pub(crate) fn reworded(&self, failure: &Violation, scenario: &AnyScenario) -> Counterexample {
         let mut file = self.with_failure(&failure.clone().needing(self.needs()));
-        file.recorded.check = self.check();
+        file.recorded.check = self.without_former_wording(scenario).check();
         file.recorded.input_seeds.clone_from(&self.recorded.input_seeds);
         file
     }
 
+    /// Returns a file that reproduces in `scenario` as this release would have saved it.
     #[inline]
-    pub(crate) fn without_former_wording(&self) -> Counterexample {
+    pub(crate) fn without_former_wording(&self, scenario: &AnyScenario) -> Counterexample {
         let mut file = self.clone();
-        file.recorded.former_wording = None;
+        if file.recorded.former_wording.take().is_some() {
+            file.recorded.check.timing_assumptions = scenario.timing_assumptions.len();
+        }
         file
+    }
+
+    /// Makes the check of its fix as long as that of `old`, and with as many inputs.
+    #[inline]
+    pub(crate) fn take_effort_of(&mut self, old: &Counterexample, scenario: &AnyScenario) {
+        let (runs_to_find, own_runs) = (old.runs_to_find(), self.runs_to_find());
+        let check = &mut self.recorded.check;
+        check.budget = check.budget.max(old.check().budget);
+        check.runs = check.runs.max(old.check().runs);
+        if runs_to_find > own_runs {
+            check.effort_to_find = Some(runs_to_find);
+        }
+        if old.simulation_in(scenario).repeats() == Some(true) {
+            check.simulation = SimulationSetting::InputsRepeat;
+        }
     }
 
     /// Returns the file for the links of `scenario`, and for the nodes that it has gained.

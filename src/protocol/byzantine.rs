@@ -350,6 +350,10 @@ impl<P: Protocol> Wrapper for WithByzantine<P> {
         WithByzantine { honest, byzantine: self.byzantine.clone() }
     }
 
+    fn with_forgeries_of(&self, saved: &Self) -> Option<Self> {
+        Some(WithByzantine { honest: self.honest.clone(), byzantine: saved.byzantine.clone() })
+    }
+
     fn crash(&self, node: &mut ByzantineState<P::State>, out: &mut Outbox<Self>) {
         self.handle(node, Occurrence::Crash, out);
     }

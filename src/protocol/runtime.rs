@@ -131,6 +131,11 @@ pub trait RuntimeHooks<P: Protocol> {
         None
     }
 
+    /// Returns this protocol with the Byzantine nodes and messages of `saved`, if it can have any.
+    fn forging_like(&self, _saved: &P) -> Option<P> {
+        None
+    }
+
     /// Returns whether the node lets inputs queue up. A simulated client then sends its next at once.
     fn collects_burst(&self, _state: &P::State) -> bool {
         false
@@ -191,6 +196,10 @@ pub trait Wrapper {
         _: &<Self::Outer as Protocol>::Message,
     ) -> Option<&<Self::Inner as Protocol>::Message> {
         None
+    }
+    /// Implements [`RuntimeHooks::forging_like`].
+    fn with_forgeries_of(&self, saved: &Self::Outer) -> Option<Self::Outer> {
+        Some(self.rewrap(self.wrapped().runtime().forging_like(saved.inner())?))
     }
     /// Passes a crash to the inner node.
     fn crash(&self, state: &mut <Self::Outer as Protocol>::State, out: &mut Outbox<Self::Outer>);
@@ -258,6 +267,10 @@ impl<P: Embeds<W::Inner>, W: Wrapper<Outer = P>> RuntimeHooks<P> for W {
 
     fn scheduled_like(&self, saved: &P) -> Option<P> {
         Some(self.rewrap(self.wrapped().runtime().scheduled_like(saved.inner())?))
+    }
+
+    fn forging_like(&self, saved: &P) -> Option<P> {
+        self.with_forgeries_of(saved)
     }
 
     fn collects_burst(&self, state: &P::State) -> bool {

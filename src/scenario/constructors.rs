@@ -32,6 +32,7 @@ impl<P: Protocol> Scenario<P> {
             timer_order: OrderUse::Observed,
             stay_down: super::StayDown::ByBudget,
             forgets_machines: false,
+            step_rules: crate::scenario::StepRules::All,
             timers: Vec::new(),
             timing_assumptions: Vec::new(),
             scripts: Vec::new(),

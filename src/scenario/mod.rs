@@ -103,6 +103,15 @@ use crate::util::scan::{Id, with_names};
 pub(crate) use rules::{ClientScript, ConstraintPredicate, StateConstraint, TimingAssumption};
 pub use rules::{Clocks, TimerRule, Timers, To, Waypoint};
 
+/// Which rules of its scenario a replayed step must obey: the input guards, the bound on clock skew,
+/// the nodes that may crash, and the timing assumptions. After faults stop, they all apply.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum StepRules {
+    All,
+    OnlyTiming,
+    None,
+}
+
 /// A system to check: a protocol, a cluster, a workload, the allowed faults, invariants, goals and
 /// bounds.
 ///
@@ -142,6 +151,7 @@ pub struct Scenario<P: Protocol> {
     pub(crate) timer_order: OrderUse,
     /// Set for a file of version 1, whose nodes knew only the sealed machines in their states.
     pub(crate) forgets_machines: bool,
+    pub(crate) step_rules: StepRules,
     /// Bounds on timeouts in exploration. A timer without a rule fires any number of times.
     pub timers: Vec<TimerRule<P>>,
     /// Timing assumptions; see [`Scenario::timers_wait_for`].

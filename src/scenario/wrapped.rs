@@ -43,6 +43,7 @@ impl<P: Protocol> Scenario<P> {
             timer_order: self.timer_order,
             stay_down: self.stay_down,
             forgets_machines: self.forgets_machines,
+            step_rules: self.step_rules,
             timers: map_vec(&self.timers, TimerRule::lifted),
             timing_assumptions: map_vec(&self.timing_assumptions, |it| it.lifted(inner_message)),
             scripts: map_vec(&self.scripts, |script| ClientScript {

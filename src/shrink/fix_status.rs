@@ -19,7 +19,7 @@ use crate::system::{LastStep, SearchState, Start};
 use crate::util::random::{Purpose, below, stream};
 
 /// The result of searching again for the violation of a saved counterexample. See
-/// [`Recheck`](crate::report::Recheck).
+/// [`assert_fixed`](crate::testing::assert_fixed).
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 #[serde(rename_all = "snake_case")]
 #[doc(alias("regression status"))]
@@ -31,8 +31,7 @@ pub enum FixStatus {
         /// Why the invariant does not hold then.
         reason: String,
     },
-    /// Exhaustive searches found no violation, neither in the whole scenario nor within bounds that
-    /// contain the saved trace.
+    /// The default check holds in the whole scenario, and with whatever else the file needs.
     Fixed {
         /// How many states they covered.
         states: u64,
@@ -213,7 +212,7 @@ fn is_within_budget(scenario: &AnyScenario, state: &SearchState, step: &AnyStep)
 }
 
 /// Samples `runs` walks that follow the trace as well as they can, with random steps in between and
-/// after it. Returns the first that violates the invariant, with its steps.
+/// after it. The first has no random step. Returns the first that violates the invariant, with its steps.
 ///
 /// # Errors
 /// A walk reached a state of which it is not known whether the system recovers.
@@ -234,7 +233,7 @@ pub(crate) fn walk_near(
         let Start { mut state, steps: mut taken, .. } = Start::of_trace(scenario, steps);
         let mut rest = steps[initial_step_count(steps)..].iter();
         for _ in 0..steps.len() + steps.len() / 4 {
-            let follows = below(&mut rng, 8) > 0;
+            let follows = run == 0 || below(&mut rng, 8) > 0;
             let next = if follows {
                 rest.find_map(|step| {
                     adapt_step(scenario, &state, step, &mut replayer)
@@ -249,6 +248,7 @@ pub(crate) fn walk_near(
                     step.choices = replayer.out.choices.taken();
                     step
                 }
+                None if run == 0 => break,
                 None => match sample_step(scenario, &state, &mut rng, &mut replayer.out) {
                     Some((step, after)) => {
                         state = after;

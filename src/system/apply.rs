@@ -10,6 +10,7 @@ use crate::protocol::{
     Step, World,
 };
 use crate::scenario::Scenario;
+use crate::scenario::StepRules;
 use crate::scenario::connections::Buffers;
 use crate::system::disabled::Disabled;
 
@@ -61,6 +62,7 @@ impl<P: Protocol> World<P> {
             sent.ok_or(Disabled::NotDeliverable { from, message })
         };
 
+        let is_exempt = scenario.step_rules != StepRules::All;
         match &step.act {
             Act::Deliver { from, message } => {
                 ensure(node.up, Disabled::Down)?;
@@ -76,15 +78,16 @@ impl<P: Protocol> World<P> {
             Act::Timeout(timer) => self.check_timeout(scenario, step, timer),
             Act::Input { input, .. } => {
                 ensure(node.up, Disabled::Down)?;
-                ensure(scenario.guards_allow(self, me, input), Disabled::InputGuarded(input))?;
+                let is_allowed = is_exempt || scenario.guards_allow(self, me, input);
+                ensure(is_allowed, Disabled::InputGuarded(input))?;
                 ensure(node.accepts(&scenario.protocol, me, input), Disabled::InputRefused(input))
             }
             Act::Tick => {
                 ensure(node.clock.is_some(), Disabled::NoClock)?;
-                ensure(self.may_tick(scenario, me), Disabled::MaxSkew)
+                ensure(is_exempt || self.may_tick(scenario, me), Disabled::MaxSkew)
             }
             Act::Crash => {
-                ensure(scenario.can_crash(me), Disabled::MayNotCrash)?;
+                ensure(is_exempt || scenario.can_crash(me), Disabled::MayNotCrash)?;
                 ensure(node.up, Disabled::Down)
             }
             Act::Restart | Act::Wiped => ensure(!node.up, Disabled::Up),
@@ -116,8 +119,10 @@ impl<P: Protocol> World<P> {
         ensure(self.peer_allows(scenario, timer), Disabled::WrongPeerState(timer))?;
 
         match self.blocking_assumption(scenario, me, timer) {
-            Some(assumption) => Err(Disabled::HeldBack { timer, assumption }),
-            None => Ok(()),
+            Some(assumption) if scenario.step_rules != StepRules::None => {
+                Err(Disabled::HeldBack { timer, assumption })
+            }
+            Some(_) | None => Ok(()),
         }
     }
 

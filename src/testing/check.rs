@@ -4,6 +4,7 @@ use std::any::type_name;
 use std::str::FromStr;
 use std::time::Duration;
 
+use crate::check::fix::FixRequest;
 use crate::check::known::Occurrences;
 use crate::check::report::{Finding, Report};
 use crate::check::{CheckRequest, Warnings, check_scenario};
@@ -12,7 +13,6 @@ use crate::counterexample::{Counterexample, FoundBy};
 use crate::protocol::{Protocol, Saved};
 use crate::scenario::audit::KnownViolation;
 use crate::scenario::facts::{Facts, Note};
-use crate::scenario::failure::needs::CheckBudget;
 use crate::scenario::verdict::{Evidence, Verdict};
 use crate::scenario::{DETERMINISTIC, Scenario};
 use crate::system::replay::exceeded_bounds;
@@ -22,7 +22,7 @@ use crate::testing::error::TestError;
 use crate::testing::outcome::{Details, FinishedFinding, Outcome, Source};
 use crate::testing::pass::PassReport;
 use crate::testing::progress::TestObserver;
-use crate::testing::{Checked, LimitReached, SimulationOptions, WarningKind};
+use crate::testing::{Checked, LimitReached, Recheck, SimulationOptions, WarningKind};
 use crate::util::words::to_strings;
 
 /// The time after which the default budget counts as spent, however slow the handlers are.
@@ -89,7 +89,7 @@ impl<P: Protocol> Scenario<P> {
     }
 }
 
-/// The settings of [`Scenario::check_using`].
+/// The settings of [`Scenario::check_using`] and [`assert_fixed_with`](super::assert_fixed_with).
 ///
 /// ```
 /// # use splitbrain::{Saved, Scenario};
@@ -103,12 +103,26 @@ impl<P: Protocol> Scenario<P> {
 #[must_use]
 pub struct CheckOptions {
     request: CheckRequest,
-    time: Option<Duration>,
+    pub(super) time: Option<Duration>,
     /// Where these are `None`, the environment decides.
     seed: Option<u64>,
     budget: Option<f64>,
     known: Vec<KnownViolation>,
     denies_warnings: bool,
+    /// Applies only to the check of a fix.
+    recheck: Recheck,
+}
+
+impl From<Recheck> for CheckOptions {
+    fn from(recheck: Recheck) -> Self {
+        CheckOptions { recheck, ..CheckOptions::new() }
+    }
+}
+
+impl From<&CheckOptions> for CheckOptions {
+    fn from(options: &CheckOptions) -> Self {
+        options.clone()
+    }
 }
 
 impl CheckOptions {
@@ -238,6 +252,29 @@ impl CheckOptions {
         self
     }
 
+    /// Lets [`assert_fixed_with`](super::assert_fixed_with) pass if the check lacks only a proof, as
+    /// [`assert_no_violation`](Checked::assert_no_violation) does. It has no effect on other assertions.
+    pub fn accept_sample(self) -> Self {
+        CheckOptions { recheck: self.recheck.accept_sample(), ..self }
+    }
+
+    /// Returns the request to check a fix with these settings.
+    #[inline]
+    pub(super) fn for_fix<'a>(
+        &'a self,
+        declared: &'a AnyScenario,
+        timer_type: &'static str,
+    ) -> Result<FixRequest<'a>, TestError> {
+        self.setting_aside(declared)?;
+        Ok(FixRequest {
+            request: self.prepare(&declared.name)?.0,
+            known: &self.known,
+            recheck: self.recheck,
+            has_own_effort: self.budget.is_some() || self.request.runs.is_some(),
+            ..FixRequest::new(declared, timer_type)
+        })
+    }
+
     /// Returns a copy of the scenario in which all engines continue past the known violations.
     fn setting_aside(&self, scenario: &AnyScenario) -> Result<AnyScenario, TestError> {
         for KnownViolation { invariant, .. } in &self.known {
@@ -324,13 +361,7 @@ fn run_check(
     let lacks_only_proof = report.lacks_only_proof();
     let passed = report.pass();
     let Report { simulation, effort_to_find, .. } = report;
-    let given = Given {
-        simulation,
-        default_check: Some(CheckBudget::new(request.budget)),
-        effort_to_find,
-        known: &options.known,
-        ..Given::new(&report.declared)
-    };
+    let given = Given { simulation, effort_to_find, ..request.given(&report.declared) };
     let (mut finding, covered) = match report.finding {
         Finding::Explored(mut explored) => {
             let finding = from_exploration(&report.scenario, &mut explored, given, None, observer);

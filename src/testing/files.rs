@@ -123,15 +123,9 @@ pub(super) fn kept_folder(scenario: &AnyScenario, file: &Counterexample) -> Kept
 }
 
 /// Returns a command that copies a saved counterexample to the package, from any directory.
-///
-/// The copy is named after its contents. So it cannot replace another counterexample, even one that
-/// is kept between now and then.
 pub(super) fn keep_command(file: &Counterexample, saved: &Path, folder: &str) -> String {
-    // The upper 48 bits give the twelve digits in the name.
-    let hash = stable_hash(&file.text().unwrap_or_default()) >> 16;
     let folder = package_folder().join(folder);
-    let copy =
-        folder.join(format!("{}-{hash:012x}.json", file_stem(&file.scenario, &file.invariant)));
+    let copy = folder.join(kept_name(file));
     let saved = std::path::absolute(saved).unwrap_or_else(|_| saved.to_path_buf());
     if cfg!(windows) {
         // The shells there have no common way to chain two commands. If this fails, the copy says so.
@@ -145,6 +139,13 @@ pub(super) fn keep_command(file: &Counterexample, saved: &Path, folder: &str) ->
     }
     let [folder, saved, copy] = [folder, saved, copy].map(|it| shell::path(&it.to_string_lossy()));
     format!("mkdir -p {folder} && cp {saved} {copy}")
+}
+
+/// Names a counterexample after its contents, so that it cannot replace another one.
+pub(super) fn kept_name(file: &Counterexample) -> String {
+    // The upper 48 bits give the twelve digits in the name.
+    let hash = stable_hash(&file.text().unwrap_or_default()) >> 16;
+    format!("{}-{hash:012x}.json", file_stem(&file.scenario, &file.invariant))
 }
 
 /// Names the files of a counterexample.

@@ -411,7 +411,7 @@ pub(crate) struct Shrink {
 
 #[derive(Args, Debug)]
 pub(crate) struct Replay {
-    /// The counterexamples
+    /// The counterexamples, or folders of them
     #[arg(required = true, value_name = "FILE")]
     pub(crate) files: Vec<PathBuf>,
     #[command(flatten)]

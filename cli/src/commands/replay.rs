@@ -1,10 +1,11 @@
 //! `replay`: checks whether saved counterexamples still violate their invariants.
 
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use serde_json::{Value, json};
 use splitbrain::engine::{Interrupt, Observer, Progress};
-use splitbrain::internal::ReplayDetails;
+use splitbrain::internal::{FolderListing, ReplayDetails};
 use splitbrain::report::{Recheck, ReplayOutcome, ReplayReport};
 
 use crate::arguments::{RecheckFlags, Replay};
@@ -17,7 +18,18 @@ use crate::session::{CliError, Session, exit};
 pub(super) fn replay(session: &mut Session<'_>, replay: &Replay) -> Result<u8, CliError> {
     let mut code = exit::HOLDS;
     let mut values: Vec<Value> = Vec::new();
-    for (index, file) in replay.files.iter().enumerate() {
+    let mut files = Vec::new();
+    for path in &replay.files {
+        match files_at(session, path) {
+            Ok(found) => files.extend(found),
+            Err(error) => {
+                code = exit::ERROR;
+                values.push(report_error(session, path, &error));
+            }
+        }
+    }
+
+    for (index, file) in files.iter().enumerate() {
         if session.closed || interrupted() {
             code = exit::most_severe(code, exit::INCONCLUSIVE);
             break;
@@ -70,10 +82,7 @@ pub(super) fn replay(session: &mut Session<'_>, replay: &Replay) -> Result<u8, C
             }
             Ok(Err(error)) => {
                 code = exit::ERROR;
-                session.eprintln(&format!("error: {}", error.0));
-                values.push(json!({
-                    "file": input_name(file), "error": error.0, "exit_code": exit::ERROR,
-                }));
+                values.push(report_error(session, file, &error));
             }
         }
     }
@@ -81,6 +90,33 @@ pub(super) fn replay(session: &mut Session<'_>, replay: &Replay) -> Result<u8, C
         session.print_json(&json!({ "replays": values, "exit_code": code }))?;
     }
     Ok(code)
+}
+
+/// Returns the `*.json` files of a folder, or else the path itself.
+fn files_at(session: &mut Session<'_>, path: &Path) -> Result<Vec<PathBuf>, CliError> {
+    if is_stdio(path) || !path.is_dir() {
+        return Ok(vec![path.to_path_buf()]);
+    }
+
+    let name = path.display();
+    let listing = FolderListing::of(path)
+        .map_err(|error| CliError(format!("cannot read the folder {name}: {error}")))?;
+    for subfolder in &listing.subfolders {
+        if FolderListing::of(subfolder).is_ok_and(|inner| !inner.files.is_empty()) {
+            session.eprintln(&format!("note: the subfolder {} is not read", subfolder.display()));
+        }
+    }
+
+    if listing.files.is_empty() {
+        return Err(CliError(format!("no counterexamples (*.json) in {name}")));
+    }
+    Ok(listing.files)
+}
+
+/// Prints why a path cannot be replayed, and returns that as JSON.
+fn report_error(session: &mut Session<'_>, path: &Path, error: &CliError) -> Value {
+    session.eprintln(&format!("error: {}", error.0));
+    json!({ "file": input_name(path), "error": error.0, "exit_code": exit::ERROR })
 }
 
 /// Returns the report, and the location of the panic in which the replay ends, if it does.

@@ -70,6 +70,22 @@ fn a_later_file_does_not_hide_a_violation() {
     assert_eq!(code(&format!("replay {COUNTEREXAMPLE} DIR/runs/001.json")), 1);
 }
 
+#[test]
+fn a_folder_stands_for_its_files() {
+    let dir = with_counterexample();
+    let run = |arguments: &str| toy_in(dir.path(), arguments);
+    assert_eq!(run("gen-tests toy --scenario small --states 50 --out DIR").0, 0);
+    let (code, out, _) = run("replay DIR/runs");
+    let files = std::fs::read_dir(dir.path().join("runs")).unwrap().count();
+    assert_eq!((code, out.matches("replays as saved").count()), (0, files), "{out}");
+
+    std::fs::create_dir(dir.path().join("outer")).unwrap();
+    std::fs::rename(dir.path().join("runs"), dir.path().join("outer/runs")).unwrap();
+    let (code, _, err) = run("replay DIR/outer");
+    assert_eq!(code, 2);
+    assert!(err.contains("runs is not read") && err.contains("no counterexamples"), "{err}");
+}
+
 /// A pipe whose reader has exited.
 struct ClosedPipe;
 

@@ -1,16 +1,24 @@
 //! The verdict on one saved counterexample.
 
 use crate::check::confirmed::Confirmed;
-use crate::counterexample::Counterexample;
+use crate::check::fix::needs::Scope;
+use crate::check::fix::{FixRequest, KeptFile};
+use crate::counterexample::findings::finish_again;
 use crate::counterexample::finish::Finished;
+use crate::counterexample::{Counterexample, FoundBy};
+use crate::observer::Observer;
+use crate::protocol::Protocol;
 use crate::report::ProofAdvice;
 use crate::report::limitations::drift_note;
 use crate::scenario::Violation;
 use crate::scenario::facts::Note;
 use crate::scenario::verdict::{Evidence, Omission};
 use crate::shrink::FixStatus;
+use crate::shrink::fix_status::contains;
 use crate::system::Replay;
+use crate::system::untested::key_caveats;
 use crate::system::untyped::AnyScenario;
+use crate::util::words::pluralize;
 
 pub(crate) struct Judgement {
     pub(crate) replay: Replay,
@@ -25,19 +33,33 @@ pub(crate) struct Judgement {
     pub(crate) notes: Vec<String>,
     /// The notes of the checks that have passed.
     pub(crate) remarks: Vec<String>,
+    /// Whether the violation needs something that the scenario lacks.
+    pub(super) is_excluded: bool,
+    /// Why the file is no run of this protocol. Only a proof or a violation overrides that.
+    pub(super) stale: Option<String>,
+    /// The number of simulated runs.
+    pub(super) runs: u64,
+    /// The scopes with a proof, and its number of states.
+    proved: Vec<(Scope, u64)>,
+    /// The first scope without one, and what could change that.
+    unproved: Option<(Scope, ProofAdvice)>,
 }
 
 impl Judgement {
     pub(super) fn new(replay: Replay) -> Judgement {
-        let (evidence, notes, remarks) = Default::default();
         Judgement {
             replay,
             status: None,
-            evidence,
+            evidence: Evidence { covered: "as saved".to_string(), ..Evidence::default() },
             counterexample: None,
             advice: None,
-            notes,
-            remarks,
+            notes: Vec::new(),
+            remarks: Vec::new(),
+            is_excluded: false,
+            stale: None,
+            runs: 0,
+            proved: Vec::new(),
+            unproved: None,
         }
     }
 
@@ -57,20 +79,36 @@ impl Judgement {
         self.omit(Omission::Unchecked(why));
     }
 
+    /// Records a failure if it happens in `scenario`, and an omission if not.
+    #[inline]
+    pub(super) fn confirm(
+        &mut self,
+        failure: Counterexample,
+        saved: &Counterexample,
+        scenario: &AnyScenario,
+        observer: &mut dyn Observer,
+    ) {
+        let violation = failure.failure(scenario);
+        match finish_again(failure, saved, scenario, observer) {
+            Ok(found) => self.add_failure(found.violation(), Some(found), saved),
+            Err(why) => self.omit(Omission::Unconfirmed { violation, why: why.to_string() }),
+        }
+    }
+
     /// Records a confirmed failure. It has no counterexample if a handler is nondeterministic.
     #[inline]
-    pub(super) fn add_failure(
+    fn add_failure(
         &mut self,
         violation: Violation,
-        counterexample: Option<Finished>,
-        file: &Counterexample,
+        found: Option<Finished>,
+        saved: &Counterexample,
     ) {
         let Violation { invariant, reason, .. } = &violation;
-        let (steps, reason) = match &counterexample {
+        let (steps, reason) = match &found {
             Some(found) => (found.file.steps_taken(), violation.describe(&found.scenario)),
             None => (0, reason.clone()),
         };
-        if *invariant == file.invariant || file.breaks_nothing() {
+        if *invariant == saved.invariant || saved.breaks_nothing() {
             self.status = Some(FixStatus::StillBreaks { steps, reason });
             self.evidence.violation = Some(violation);
         } else {
@@ -78,10 +116,11 @@ impl Judgement {
             let why = format!("a violation of `{invariant}` may hide it: {reason}");
             self.omit(Omission::Stopped(why));
         }
-        if let Some(Finished { scenario, file, .. }) = &counterexample {
+
+        if let Some(Finished { scenario, file, .. }) = &found {
             self.add_drift_note(file, scenario);
         }
-        self.counterexample = counterexample;
+        self.counterexample = found;
     }
 
     /// Says so if the failure of `file` needs timers to drift from their delays.
@@ -92,41 +131,131 @@ impl Judgement {
         self.notes.extend(drift.map(|note| note.to_string()));
     }
 
-    pub(super) fn add_remarks(&mut self, report: &Confirmed) {
-        if report.sampled.runs > 0 {
-            let runs = report.sampled.describe_runs();
-            self.remarks.push(format!("beyond the bounds, the default check only sampled {runs}"));
-        }
-        let notes = report.facts.notes.iter().filter(|note| !matches!(note, Note::Advice(_)));
-        self.remarks.extend(notes.map(Note::to_string));
-    }
-
-    /// Records the violation of a default check that does not decide.
-    pub(super) fn add_warning(&mut self, report: &Confirmed) {
-        let Some(Finished { scenario, file, .. }) = &report.counterexample else { return };
-        self.notes.push(format!(
-            "warning: beyond the scenario's bounds, `{}` is still violated: {}; unless the scenario \
-             is valid only within them, the fix is incomplete, and `check` shows the trace",
-            file.invariant,
-            file.describe(scenario)
-        ));
-    }
-
-    /// Records why a default check does not pass.
+    /// Adds the result of a check that the file needs.
     #[inline]
-    pub(super) fn add_objection(&mut self, report: Confirmed, file: &Counterexample) {
-        let Confirmed { evidence, counterexample, gaps, .. } = report;
-        let check = format!("the default check of `{}`", file.scenario);
-        if let Some(violation) = evidence.violation {
-            self.add_failure(violation, counterexample, file);
-        } else if let Some(reason) = gaps.omitted.first() {
-            self.omit(Omission::Stopped(format!("{check} did not finish: {reason}")));
-        } else if !gaps.unreachable.is_empty() {
-            self.evidence.unreached = gaps.unreachable;
-        } else if !gaps.missed_goals.is_empty() {
-            self.evidence.unreached = gaps.missed_goals;
-        } else {
-            self.refuse(format!("in {check}, {}", gaps.uncovered.join("; ")));
+    pub(super) fn add_check(
+        &mut self,
+        fix: &FixRequest<'_>,
+        scope: Scope,
+        report: &Confirmed,
+        kept: &KeptFile,
+        observer: &mut dyn Observer,
+    ) {
+        let Confirmed { evidence, counterexample, facts, gaps, .. } = report;
+        if let Some(violation) = &evidence.violation {
+            self.is_excluded = scope == Scope::Wider;
+            return match counterexample {
+                // Within the bounds of a trace, other things may happen after faults stop.
+                Some(Finished { file, .. }) if scope == Scope::Trace => self.confirm(
+                    file.clone(),
+                    &kept.file,
+                    &kept.own_scenario(fix.declared),
+                    observer,
+                ),
+                found => self.add_failure(violation.clone(), found.clone(), &kept.file),
+            };
         }
+
+        self.runs += report.sampled.runs;
+        if let Some(omission) = gaps.omitted.first() {
+            self.omit(omission.clone());
+        } else if !report.has_no_violation() {
+            let unreached = [&gaps.unreachable, &gaps.missed_goals, &evidence.unreached];
+            match unreached.into_iter().find(|goals| !goals.is_empty()) {
+                Some(goals) => self.evidence.unreached.clone_from(goals),
+                None => self.refuse(gaps.uncovered.join("; ")),
+            }
+        } else if report.is_proved {
+            self.proved.push((scope, report.states));
+        } else if self.unproved.is_none() && scope != Scope::Waypoints {
+            let more_states = !gaps.grows_forever && kept.file.run.is_none();
+            let bounds = if scope == Scope::Declared { &facts.suggested_bounds[..] } else { &[] };
+            self.unproved = Some((scope, ProofAdvice { more_states, bounds: bounds.to_vec() }));
+        }
+
+        if scope == Scope::Declared {
+            let notes = facts.notes.iter().filter(|note| !matches!(note, Note::Advice(_)));
+            self.remarks.extend(notes.map(Note::to_string));
+        }
+    }
+
+    /// Says what was covered, and decides whether that is enough.
+    #[inline]
+    pub(super) fn conclude(&mut self, fix: &FixRequest<'_>, file: &Counterexample) {
+        self.evidence.covered = self.covered();
+        if self.evidence.violation.is_some() || !self.evidence.omitted.is_empty() {
+            return;
+        }
+
+        // A request for causal delivery may be the only fix, and no file records it.
+        if fix.declared.document_invariant().is_some() {
+            self.notes.extend(fix.declared.protocol.assumes().map(|it| format!("assuming {it}")));
+        }
+        if !self.evidence.unreached.is_empty() {
+            return;
+        }
+
+        let Some((scope, advice)) = self.unproved.take() else {
+            let states = self.proved.iter().map(|(_, states)| states).sum();
+            self.status = Some(FixStatus::Fixed { states });
+            self.notes.extend(key_caveats(fix.declared).iter().map(Note::to_string));
+            return;
+        };
+        if let Some(why) = self.stale.take() {
+            self.refuse(why);
+            self.status = Some(FixStatus::Stale);
+            return;
+        }
+
+        self.status = Some(FixStatus::FixedAsDrawn { runs: self.runs });
+        self.notes.extend(fix.recheck.small_sample_note(file));
+        if !fix.recheck.accepts_sample {
+            let why = match file.run {
+                Some(_) => "a search cannot check progress within a time".to_string(),
+                None => format!("no search has covered {}", scope.describe()),
+            };
+            let why = format!("only a sample says that `{}` is fixed: {why}", file.invariant);
+            self.evidence.omitted.push(Omission::Pruned(why));
+            self.advice = Some(advice);
+        }
+    }
+
+    /// Says so if the violation remains only outside the scenario.
+    #[inline]
+    pub(super) fn explain_exclusion(&mut self, fix: &FixRequest<'_>, file: &Counterexample) {
+        let declared = fix.declared;
+        let lacks_something = || {
+            file.nodes > declared.nodes
+                || file.links != declared.links
+                || file.with_missing_faults(declared).is_some()
+                // A simulated run may always have exceeded the bounds.
+                || file.found_by == FoundBy::Explore
+                    && declared.waypoints.is_empty()
+                    && !contains(declared, &file.steps)
+        };
+        let is_in_declared =
+            self.status.is_some() && self.proved.is_empty() && self.unproved.is_none();
+        if self.evidence.violation.is_some()
+            && fix.claims_repair
+            && (self.is_excluded || !is_in_declared && lacks_something())
+        {
+            let note = "the scenario excludes this run, but that is no fix; if you have dropped \
+                        that case, remove the file";
+            self.notes.push(note.to_string());
+        }
+    }
+
+    fn covered(&self) -> String {
+        let mut parts = Vec::new();
+        if !self.proved.is_empty() {
+            let scopes = Vec::from_iter(self.proved.iter().map(|(scope, _)| scope.describe()));
+            let states =
+                pluralize(self.proved.iter().map(|(_, states)| states).sum::<u64>(), "state");
+            parts.push(format!("exhaustively within {} ({states})", scopes.join(" and ")));
+        }
+        if self.runs > 0 {
+            parts.push(format!("in {}", pluralize(self.runs, "sampled run")));
+        }
+        if parts.is_empty() { "in part".to_string() } else { parts.join(", and ") }
     }
 }

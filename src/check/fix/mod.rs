@@ -1,82 +1,66 @@
-//! The check of a fix: whether the violations of saved counterexamples are gone.
+//! The check of a fix. A violation is fixed if both of these hold, whatever has found it:
 //!
-//! `jobs` derives the work from the files. The default check does every search and simulation, and
-//! confirms what it finds. `file_check` joins its reports into a `judgement`, which `replay` or a
-//! regression test prints.
+//! 1. Its `recorded` run no longer violates the property under today's handlers.
+//! 2. The default check holds for that property, in each scenario that the file `needs`.
+//!
+//! `checks` runs the latter, once for all files that need the same. `replay` or a regression test
+//! prints the `judgement`.
 
-mod file_check;
-mod jobs;
+mod checks;
 mod judgement;
-mod replay;
+mod needs;
+mod recorded;
 
-use crate::check::{CheckError, CheckRequest, check_scenario};
-use crate::counterexample::{Counterexample, FileError};
+use crate::check::CheckRequest;
 use crate::observer::Observer;
 use crate::report::Recheck;
-use crate::scenario::failure::needs::CheckBudget;
+use crate::scenario::audit::KnownViolation;
 use crate::system::untyped::AnyScenario;
 
-use file_check::check_file;
-use jobs::{DefaultCheck, Role, Scope};
 pub(crate) use judgement::Judgement;
+pub(crate) use recorded::KeptFile;
 
-/// The factor by which a budget below the default grows, if it has left something uncovered.
-const BUDGET_GROWTH: f64 = 10.0;
-
-/// A fixed scenario, and how hard to check it.
-#[derive(Clone, Copy)]
+/// A fixed scenario, and how to check it.
+#[derive(Clone)]
 pub(crate) struct FixRequest<'a> {
     /// The scenario as the user declares it.
     pub(crate) declared: &'a AnyScenario,
     /// The full name of its protocol's type of timers.
     pub(crate) timer_type: &'static str,
-    pub(crate) effort: Recheck,
-    pub(crate) engines: Engines,
+    /// The check that the fix must pass.
+    pub(crate) request: CheckRequest,
+    pub(crate) known: &'a [KnownViolation],
+    pub(crate) recheck: Recheck,
+    /// Whether the user has chosen the effort of `request`, so that no file raises it.
+    pub(crate) has_own_effort: bool,
     /// Whether the user says that the code is repaired. If not, a file may be meant to reproduce.
     pub(crate) claims_repair: bool,
 }
 
-/// The engines that suit a scenario. A model's table may list it for only one.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Engines {
-    Both,
-    Search,
-    Simulation,
-}
-
-/// A saved counterexample, and the fixed scenario with its cluster and links.
-pub(crate) struct KeptFile {
-    pub(crate) file: Counterexample,
-    pub(crate) restored: AnyScenario,
-}
-
-impl KeptFile {
-    /// Adapts a file to the protocol, the links and the added nodes of a fixed scenario.
-    #[inline]
-    pub(crate) fn after_fix(
-        file: &Counterexample,
-        declared: &AnyScenario,
-        file_name: &str,
-    ) -> Result<KeptFile, FileError> {
-        let file = file.moved_to(declared);
-        let restored = file.restore(declared.clone());
-        file.validate(&restored, file_name)?;
-        let (protocol, bug) = (declared.protocol.clone(), declared.bug.clone());
-        Ok(KeptFile { file, restored: AnyScenario { protocol, bug, ..restored } })
-    }
-}
-
 /// Supplies the observers of a check, which enforce the caller's limits.
 pub(crate) trait Observers {
-    /// Returns the observer for the jobs of the file with this index.
-    fn for_file(&mut self, index: usize) -> &mut dyn Observer;
+    /// Returns the observer for work of a given size, such as a replay or a number of runs.
+    fn for_fixed_work(&mut self) -> &mut dyn Observer;
 
     /// Returns the observer for a check with a budget, and adapts its request to the machine.
     fn for_budget(&mut self, request: &mut CheckRequest) -> &mut dyn Observer;
 }
 
-impl FixRequest<'_> {
-    /// Judges each file. The default checks run only while all files pass.
+impl<'a> FixRequest<'a> {
+    /// Returns the request for the default check of a repair.
+    pub(crate) fn new(declared: &'a AnyScenario, timer_type: &'static str) -> Self {
+        FixRequest {
+            declared,
+            timer_type,
+            request: CheckRequest::default(),
+            known: &[],
+            recheck: Recheck::default(),
+            has_own_effort: false,
+            claims_repair: true,
+        }
+    }
+
+    /// Judges each file.
     #[inline]
     pub(crate) fn check(
         &self,
@@ -85,78 +69,23 @@ impl FixRequest<'_> {
     ) -> Vec<Judgement> {
         let mut declared = self.declared.clone();
         files.iter().for_each(|kept| declared.add_acceptance_named(&kept.file.invariant));
-        FixRequest { declared: &declared, ..*self }.judge(files, observers)
-    }
+        let fix = FixRequest { declared: &declared, ..self.clone() };
 
-    #[inline]
-    fn judge(&self, files: &[KeptFile], observers: &mut dyn Observers) -> Vec<Judgement> {
-        let mut judgements = Vec::new();
-        for (index, kept) in files.iter().enumerate() {
-            judgements.push(check_file(self, kept, observers.for_file(index)));
+        let replay = |kept| recorded::judge(&fix, kept, observers.for_fixed_work());
+        let mut judgements = Vec::from_iter(files.iter().map(replay));
+
+        let is_open =
+            |index: &usize| judgements[*index].passes() && !files[*index].file.breaks_nothing();
+        let open = Vec::from_iter((0..files.len()).filter(is_open));
+        let cases = needs::cases(&fix, files, &open);
+        checks::run(&fix, &cases, files, &mut judgements, observers);
+
+        for index in open {
+            judgements[index].conclude(&fix, &files[index].file);
         }
-
-        for check in self.default_checks(files) {
-            if !judgements.iter().all(Judgement::passes) {
-                break;
-            }
-            if let Err(error) = self.check_by_default(&check, files, &mut judgements, observers) {
-                let judgement = &mut judgements[check.files[0]];
-                let reason = format!("the default check cannot run: {error}");
-                match check.role {
-                    Role::Judges => judgement.refuse(reason),
-                    Role::Warns => judgement.notes.push(format!("warning: {reason}")),
-                }
-            }
+        for (judgement, kept) in judgements.iter_mut().zip(files) {
+            judgement.explain_exclusion(&fix, &kept.file);
         }
         judgements
-    }
-
-    /// Runs the check that `assert_no_violation` would judge, and adds its result to its files.
-    #[inline]
-    fn check_by_default(
-        &self,
-        check: &DefaultCheck,
-        files: &[KeptFile],
-        judgements: &mut [Judgement],
-        observers: &mut dyn Observers,
-    ) -> Result<(), CheckError> {
-        let mut request = check.request.clone();
-        let (report, limit) = loop {
-            let observer = observers.for_budget(&mut request);
-            let scenario = check.scenario.clone();
-            let report = check_scenario(scenario, self.timer_type, request.clone(), observer)?;
-            let report = report.confirm(Some(CheckBudget::new(request.budget)), observer);
-            let limit = observer.reached_limit().map(|(_, reason)| reason);
-            let may_grow = check.role == Role::Judges && request.budget < 1.0 && limit.is_none();
-            if !may_grow || !report.needs_more_work() {
-                break (report, limit);
-            }
-            request.budget = (request.budget * BUDGET_GROWTH).min(1.0);
-        };
-
-        if report.has_no_violation() {
-            if check.scope == Scope::Declared && check.role == Role::Judges {
-                judgements[check.files[0]].add_remarks(&report);
-            }
-            for &index in &check.files {
-                let Judgement { evidence, notes, .. } = &mut judgements[index];
-                if check.scope == Scope::Declared {
-                    let budget = (request.budget * 1e4).round() / 1e4;
-                    evidence.covered += &format!(", and by the default check (budget {budget})");
-                }
-                notes.extend(
-                    limit.iter().map(|it| format!("a part of the budget was not used: {it}")),
-                );
-            }
-        } else {
-            let violated = report.evidence.violation.as_ref().map(|it| &it.invariant);
-            let is_violated = |index: &&usize| Some(&files[**index].file.invariant) == violated;
-            let index = *check.files.iter().find(is_violated).unwrap_or(&check.files[0]);
-            match check.role {
-                Role::Judges => judgements[index].add_objection(report, &files[index].file),
-                Role::Warns => judgements[index].add_warning(&report),
-            }
-        }
-        Ok(())
     }
 }

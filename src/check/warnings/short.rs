@@ -21,7 +21,7 @@ use crate::observer::{LimitReached, Observer, Progress};
 use crate::protocol::node::try_user_code;
 use crate::protocol::panic_site::message_of;
 use crate::protocol::{Panic, watchdog};
-use crate::scenario::failure::needs::{CheckBudget, SimulationSetting};
+use crate::scenario::failure::needs::SimulationSetting;
 use crate::shrink::Effort;
 use crate::simulate::Sampler;
 use crate::system::untyped::AnyScenario;
@@ -76,16 +76,7 @@ impl<'a> Runner<'a> {
     /// scenario confirms it.
     pub(super) fn violate(&mut self, Finished { file, .. }: Finished) {
         let scenario = &self.pass.scenario.with_nodes(file.nodes);
-        let given = Given {
-            simulation: self.request.simulation_setting(),
-            default_check: self
-                .request
-                .engine
-                .is_none()
-                .then(|| CheckBudget::new(self.request.budget)),
-            known: scenario.protocol.set_aside(),
-            ..Given::new(scenario)
-        };
+        let given = self.request.given(scenario);
         let minimality = file.minimality.clone();
         if let Ok(Finished { scenario, file, .. }) = finish_file(file, given, None, self.observer) {
             self.warnings.violation =

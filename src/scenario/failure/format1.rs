@@ -175,8 +175,9 @@ fn take_markers(rest: &mut &str) -> (Needs, FindingCheck) {
     }
     let nodes = |ids: &str| ids.split(", ").map(NodeId::parse_exact).collect::<Option<NodeBits>>();
 
-    let default_check = take_value(rest, DEFAULT_CHECK, |text| {
-        Some(CheckBudget::new(text.parse().ok()?)).filter(|it| it.factor().to_string() == text)
+    let budget = take_value(rest, DEFAULT_CHECK, |text| {
+        let budget = CheckBudget::new(text.parse().ok()?).min(CheckBudget::DEFAULT);
+        (budget.factor().to_string() == text).then_some(budget)
     });
     let simulation = take_fixed(rest, &SIMULATION);
     let effort_to_find = take_value(rest, EFFORT, |runs| runs.parse().ok());
@@ -187,7 +188,7 @@ fn take_markers(rest: &mut &str) -> (Needs, FindingCheck) {
     let inputs = take_hash(rest, INPUTS);
     let needs =
         Needs { inputs, excluded_crashes, has_drift, loses_in_flight, later, ..Needs::default() };
-    (needs, FindingCheck { default_check, simulation, effort_to_find })
+    (needs, FindingCheck { budget, simulation, effort_to_find, ..FindingCheck::default() })
 }
 
 /// Removes a marker with a value from the end of `rest`, if the value is valid.

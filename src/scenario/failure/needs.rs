@@ -94,10 +94,10 @@ impl SimulationSetting {
     }
 }
 
-/// The budget of a default check, in ten-thousandths. One above the default counts as that.
+/// The budget of a default check, in ten-thousandths of the default.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(try_from = "f64", into = "f64")]
-pub(crate) struct CheckBudget(u16);
+pub(crate) struct CheckBudget(u32);
 
 impl TryFrom<f64> for CheckBudget {
     type Error = &'static str;
@@ -117,8 +117,7 @@ impl CheckBudget {
     pub(crate) const DEFAULT: CheckBudget = CheckBudget(10_000);
 
     pub(crate) fn new(factor: f64) -> CheckBudget {
-        let parts = (factor * f64::from(Self::DEFAULT.0)).round() as u16;
-        CheckBudget(parts.clamp(1, Self::DEFAULT.0))
+        CheckBudget(((factor * f64::from(Self::DEFAULT.0)).round() as u32).max(1))
     }
 
     pub(crate) fn factor(self) -> f64 {
@@ -148,14 +147,20 @@ pub(crate) struct Needs {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct FindingCheck {
-    /// Set if it was a default check, so that the scenario must also hold beyond its bounds.
-    #[serde(rename = "budget", skip_serializing_if = "is_default")]
-    pub(crate) default_check: Option<CheckBudget>,
+    /// Its budget, if that exceeds the default. Format 1 also has lower ones.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(crate) budget: Option<CheckBudget>,
+    /// The number of runs that it was asked for.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(crate) runs: Option<u64>,
     #[serde(skip_serializing_if = "is_default")]
     pub(crate) simulation: SimulationSetting,
     /// The number of runs that it took to find, if that exceeds the number of its own run.
     #[serde(rename = "runs_to_find", skip_serializing_if = "is_default")]
     pub(crate) effort_to_find: Option<u64>,
+    /// The number of timing assumptions in its scenario.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(crate) timing_assumptions: usize,
 }
 
 impl Violation {

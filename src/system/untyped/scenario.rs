@@ -91,6 +91,7 @@ fn untyped<P: Protocol>(
         keeps_timer_delays: scenario.keeps_timer_delays,
         timer_order: scenario.timer_order,
         forgets_machines: scenario.forgets_machines,
+        step_rules: scenario.step_rules,
         timers: map_vec(&scenario.timers, adapter.timer_rule),
         timing_assumptions: map_vec(&scenario.timing_assumptions, adapter.timing_assumption),
         scripts: map_vec(&scenario.scripts, |script| ClientScript {

@@ -1,12 +1,17 @@
 //! Judges whether the violations of regression files are gone.
 
-use crate::check::fix::{Engines, FixRequest, Judgement, KeptFile};
+use crate::check::fix::{FixRequest, Judgement, KeptFile};
+use crate::counterexample::FoundBy;
+use crate::counterexample::finish::Finished;
+use crate::report::ProofAdvice;
 use crate::report::limitations::scenario_notes;
-use crate::report::{ProofAdvice, Recheck};
 use crate::scenario::verdict::Verdict;
 use crate::shrink::FixStatus;
 use crate::system::Replay;
+use crate::system::replay::exceeded_bounds;
 use crate::system::untyped::AnyScenario;
+use crate::testing::CheckOptions;
+use crate::testing::error::TestError;
 use crate::testing::progress::print_uncaptured;
 use crate::testing::regression::folder::{Objection, SavedFile, TestObservers};
 use crate::util::lists::distinct;
@@ -19,16 +24,24 @@ pub(super) fn objections(
     files: &[SavedFile<'_>],
     scenarios: &[AnyScenario],
     timer_type: &'static str,
-    effort: Recheck,
-) -> Vec<Objection> {
-    let engines = Engines::Both;
-    let fix = |declared| FixRequest { declared, timer_type, effort, engines, claims_repair: true };
-    scenarios.iter().flat_map(|declared| check_fix(&fix(declared), files)).collect()
+    options: &CheckOptions,
+) -> Result<Vec<Objection>, TestError> {
+    let mut objections = Vec::new();
+    for declared in scenarios {
+        if files.iter().any(|saved| std::ptr::eq(saved.declared, declared)) {
+            objections.extend(check_fix(&options.for_fix(declared, timer_type)?, options, files));
+        }
+    }
+    Ok(objections)
 }
 
 /// Checks the files of one scenario. If all pass, prints what was covered.
 #[inline]
-fn check_fix(fix: &FixRequest<'_>, all: &[SavedFile<'_>]) -> Vec<Objection> {
+fn check_fix(
+    fix: &FixRequest<'_>,
+    options: &CheckOptions,
+    all: &[SavedFile<'_>],
+) -> Vec<Objection> {
     let (mut files, mut kept, mut objections) = (Vec::new(), Vec::new(), Vec::new());
     for saved in all.iter().filter(|it| std::ptr::eq(it.declared, fix.declared)) {
         match KeptFile::after_fix(&saved.file, saved.declared, &saved.name) {
@@ -40,7 +53,7 @@ fn check_fix(fix: &FixRequest<'_>, all: &[SavedFile<'_>]) -> Vec<Objection> {
         }
     }
 
-    let judgements = fix.check(&kept, &mut TestObservers::new(&files));
+    let judgements = fix.check(&kept, &mut TestObservers::new(&fix.declared.name, options));
     let results = files.iter().zip(&kept).zip(judgements);
     let (passed, failed): (Vec<_>, Vec<_>) = results.partition(|(_, it)| it.passes());
     objections.extend(failed.into_iter().map(|((saved, kept), it)| objection(saved, kept, it)));
@@ -82,13 +95,24 @@ fn print_assumptions(declared: &AnyScenario, mut remarks: Vec<String>) {
 fn objection(saved: &SavedFile<'_>, kept: &KeptFile, judgement: Judgement) -> Objection {
     let (KeptFile { file, restored }, declared) = (kept, saved.declared);
     let Judgement { replay, evidence, mut counterexample, advice, mut notes, .. } = judgement;
+    let is_beyond_bounds = counterexample.iter().any(|Finished { file, .. }| {
+        matches!(file.found_by, FoundBy::Simulate { .. })
+            && !kept.file.steps.starts_with(&file.steps)
+            && !exceeded_bounds(declared, &file.steps).is_empty()
+    });
     let why = match (replay, evidence.verdict_in(declared)) {
         (Replay::Breaks { steps, violation }, Verdict::Violated { invariant, reason }) => {
             counterexample = saved.finish(file.ending_at(steps, &violation), restored);
             format!("still violates `{invariant}` after step {}: {reason}", file.step_number(steps))
         }
         (_, Verdict::Violated { invariant, reason }) => {
-            format!("no longer replays, but another run still violates `{invariant}`: {reason}")
+            let is_saved_run =
+                counterexample.iter().any(|it| file.steps.starts_with(&it.file.steps));
+            let run = match is_saved_run && file.run.is_none() {
+                true => "its run",
+                false => "no longer replays, but another run",
+            };
+            format!("{run} still violates `{invariant}`: {reason}")
         }
         (_, verdict @ Verdict::Vacuous { .. }) => {
             format!("{verdict}; checked {}", evidence.covered)
@@ -97,24 +121,23 @@ fn objection(saved: &SavedFile<'_>, kept: &KeptFile, judgement: Judgement) -> Ob
     };
 
     if counterexample.is_some() && file.nodes > declared.nodes {
-        notes.push(format!(
-            "the file has {}, and a scenario with {} is no fix; if that cluster is no longer \
-             supported, remove the file",
-            pluralize(file.nodes, "node"),
-            declared.nodes
-        ));
+        let nodes = pluralize(file.nodes, "node");
+        notes.insert(0, format!("the file has {nodes}, and the scenario {}", declared.nodes));
     }
     if counterexample.is_some() && file.links != declared.links {
-        let note = "the file keeps its own links, because fewer lost or duplicated messages are no \
-                    fix; if those faults can no longer happen, remove the file";
-        notes.push(note.to_string());
+        let note = "the file keeps its own links, which lose or duplicate messages without a step";
+        notes.insert(0, note.to_string());
     }
 
     let mut text = format!("{}: {why}", saved.name);
     text.extend(notes.iter().map(|note| format!("\nnote: {note}")));
+    if is_beyond_bounds {
+        text += "\nIf the scenario is valid only within its bounds, call `assert_fixed_with(folder, \
+                 scenarios, CheckOptions::new().no_simulation())`.";
+    }
     if let Some(ProofAdvice { more_states, bounds }) = advice {
         text += "\nTo accept a sample, call `assert_fixed_with(folder, scenarios, \
-                 Recheck::default().accept_sample())` from `splitbrain::testing`.";
+                 CheckOptions::new().accept_sample())` from `splitbrain::testing`.";
         if more_states {
             text += "\nA higher limit (`Recheck::states`) may give a proof.";
         }

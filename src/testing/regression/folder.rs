@@ -1,20 +1,20 @@
 //! Loads a folder of regression files, and reports those that fail.
 
-use std::io;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use crate::check::CheckRequest;
 use crate::check::fix::Observers;
 use crate::counterexample::findings::finish_again;
 use crate::counterexample::finish::Finished;
+use crate::counterexample::listing::FolderListing;
 use crate::counterexample::{Counterexample, Header, parse, parse_for, read};
 use crate::observer::Observer;
 use crate::system::untyped::{AnyScenario, Codec};
 use crate::testing::CheckOptions;
 use crate::testing::check::DEFAULT_TIME;
 use crate::testing::failure::{Novelty, save_and_describe};
-use crate::testing::progress::{TestObserver, fail};
-use crate::util::lists::SharedSort;
+use crate::testing::progress::{TestObserver, fail, print_uncaptured};
 
 pub(super) struct Folder<'a> {
     pub(super) files: Vec<SavedFile<'a>>,
@@ -31,16 +31,24 @@ pub(super) struct Objection {
 }
 
 impl<'a> Folder<'a> {
-    /// Panics if the folder is unreadable or empty. A panic in a closure would not have the location
+    /// Panics if the folder is unreadable or empty, or if two scenarios have one name. A panic in a closure would not have the location
     /// of the test.
     #[track_caller]
     #[inline]
     pub(super) fn load(folder: &Path, scenarios: &'a [AnyScenario], codec: &dyn Codec) -> Self {
-        let entries = std::fs::read_dir(folder);
-        let paths = match entries.and_then(|all| json_files(all.map(|entry| Ok(entry?.path())))) {
-            Ok(paths) => paths,
+        for (index, scenario) in scenarios.iter().enumerate() {
+            assert!(
+                scenarios[..index].iter().all(|earlier| earlier.name != scenario.name),
+                "two scenarios are called `{}`, but a file names only one; rename the other",
+                scenario.name
+            );
+        }
+
+        let paths = match FolderListing::of(folder) {
+            Ok(listing) => listing.files,
             Err(error) => panic!("cannot read the folder {}: {error}", folder.display()),
         };
+        print_uncaptured(&subfolder_notes(folder, scenarios));
         assert!(!paths.is_empty(), "no counterexamples (*.json) in {}", folder.display());
 
         let (mut files, mut errors) = (Vec::new(), Vec::new());
@@ -135,52 +143,50 @@ impl<'a> SavedFile<'a> {
     }
 }
 
-/// Only a check with a budget has a time limit, which starts with it.
+/// Only a check with a budget has a default time limit, which starts with it.
 pub(super) struct TestObservers<'a> {
-    files: &'a [&'a SavedFile<'a>],
+    name: &'a str,
+    options: &'a CheckOptions,
     current: Option<TestObserver>,
 }
 
 impl<'a> TestObservers<'a> {
-    pub(super) fn new(files: &'a [&'a SavedFile<'a>]) -> Self {
-        TestObservers { files, current: None }
+    pub(super) fn new(name: &'a str, options: &'a CheckOptions) -> Self {
+        TestObservers { name, options, current: None }
     }
 }
 
 impl Observers for TestObservers<'_> {
-    fn for_file(&mut self, index: usize) -> &mut dyn Observer {
-        let observer = self.current.insert(TestObserver::new(&self.files[index].name));
+    fn for_fixed_work(&mut self) -> &mut dyn Observer {
+        let time = self.options.time.unwrap_or(Duration::MAX);
+        let observer = self.current.insert(TestObserver::with_time_limit(self.name, time));
         observer.is_default_check = true;
         observer
     }
 
     fn for_budget(&mut self, request: &mut CheckRequest) -> &mut dyn Observer {
-        self.current.insert(CheckOptions::new().observer(&self.files[0].declared.name, request))
+        self.current.insert(self.options.observer(self.name, request))
     }
 }
 
-/// Returns the `*.json` files among the entries of a folder, sorted.
-fn json_files(entries: impl Iterator<Item = io::Result<PathBuf>>) -> io::Result<Vec<PathBuf>> {
-    let mut paths = entries.collect::<io::Result<Vec<PathBuf>>>()?;
-    paths.retain(|path| {
-        path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("json"))
-    });
-    paths.shared_sort();
-    Ok(paths)
-}
+/// Returns a note for each subfolder with a file of these scenarios, because no subfolder is read.
+#[inline]
+fn subfolder_notes(folder: &Path, scenarios: &[AnyScenario]) -> String {
+    let scenario_of = |path: &PathBuf| {
+        let name = Header::parse(&read(path).ok()?, "").ok()?.scenario;
+        scenarios.iter().any(|scenario| scenario.name == name).then_some(name)
+    };
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn an_unreadable_entry_is_an_error_and_not_skipped() {
-        let readable = || ["b.JSON", "a.json", "a.svg"].into_iter().map(|name| Ok(name.into()));
-        assert_eq!(
-            json_files(readable()).expect("readable"),
-            ["a.json", "b.JSON"].map(PathBuf::from)
-        );
-        let damaged = readable().chain([Err(io::Error::other("bad block"))]);
-        assert_eq!(json_files(damaged).expect_err("unreadable").to_string(), "bad block");
+    let mut notes = String::new();
+    for subfolder in FolderListing::of(folder).unwrap_or_default().subfolders {
+        let files = FolderListing::of(&subfolder).unwrap_or_default().files;
+        if let Some(name) = files.iter().find_map(scenario_of) {
+            notes += &format!(
+                "note: {} has files of the scenario `{name}`, but this test reads no subfolder\n",
+                subfolder.display()
+            );
+        }
+        notes += &subfolder_notes(&subfolder, scenarios);
     }
+    notes
 }

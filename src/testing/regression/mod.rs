@@ -1,7 +1,7 @@
 //! Regression tests over a folder of saved counterexamples.
 //!
 //! `folder` loads the files and lists those that fail. `reproduces` and `fixed` judge them, and
-//! `refresh` rewrites them.
+//! `refresh` brings them up to date.
 
 mod fixed;
 mod folder;
@@ -12,9 +12,9 @@ use std::any::type_name;
 use std::path::Path;
 
 use crate::protocol::Saved;
-use crate::report::Recheck;
 use crate::scenario::Scenario;
 use crate::system::untyped::{AnyScenario, TypedCodec};
+use crate::testing::CheckOptions;
 
 use folder::Folder;
 
@@ -26,18 +26,16 @@ use folder::Folder;
 /// of one invariant at one step.
 ///
 /// # Refreshing the files
-/// After you edit the model, run the test once with `SPLITBRAIN_REFRESH=1`. That rewrites a file if:
+/// After you edit the model, run the test once with `SPLITBRAIN_REFRESH=1`.
 ///
-/// - it fails at the recorded step, and only its reason has changed;
-/// - its trace is outdated, and the same kind of failure is found again in its configuration;
-/// - it reproduces, but its values are now written differently, as after a rename with a serde alias.
-///
-/// Two failures are of one kind if they violate the same invariant, and their reasons differ only in
-/// values. So reword a reason and change the protocol in separate refreshes.
+/// - A file that still fails at its recorded step is rewritten, with today's reason and values.
+/// - For any other file, the violation is looked for again in the file's configuration. The new trace
+///   is saved beside it, because it may show another bug. The test prints both reasons, and passes.
+///   Remove the old file if it says that they agree.
 ///
 /// # Panics
-/// If a file does not reproduce, is invalid, or belongs to none of the scenarios, or if the folder
-/// has no `*.json` files. The message lists all such files.
+/// If a file does not reproduce, is invalid, or belongs to none of the scenarios, if the folder
+/// has no `*.json` files, or if two scenarios have the same name. The message lists all such files.
 #[track_caller]
 pub fn assert_reproduces<P: Saved>(folder: impl AsRef<Path>, scenarios: &[Scenario<P>]) {
     let scenarios = systems(scenarios);
@@ -45,27 +43,40 @@ pub fn assert_reproduces<P: Saved>(folder: impl AsRef<Path>, scenarios: &[Scenar
     folder.assert_no(reproduces::objections(&folder.files, type_name::<P::Timer>()));
 }
 
-/// Asserts that the violation of every counterexample in a folder is gone. Each file is checked in
-/// the first scenario of its name, with that scenario's own protocol configuration and links, and
-/// with the nodes that it has gained. Fewer nodes, faults or requests than the file needs are no fix.
+/// Asserts that the violation of every counterexample in a folder is fixed. Each file is checked in
+/// the scenario of its name, with that scenario's own protocol configuration and links, and
+/// with the nodes that it has gained. Both of these must hold, whatever has found the file:
 ///
-/// A replay that violates nothing proves little: any refactoring can derail a trace. So the
-/// violation is looked for again, as [`Recheck`] describes. The assertion passes only if exhaustive
-/// searches rule it out, and for a file from [`Scenario::check`], if that check passes too. If the
-/// scenario is too large for a proof, or the file is a stalled run,
-/// accept a sample with [`assert_fixed_with`].
+/// 1. **Its recorded run no longer violates the property under today's handlers.** That the scenario
+///    now excludes the run is no fix.
+/// 2. **The [default check](Scenario::check) holds for that property**, with the nodes, inputs, faults
+///    and prefix that the file needs. Its effort is the default or that which has found the file,
+///    whichever is greater.
+///
+/// Files that need the same check share it. If the scenario is too large for a proof, or the file is
+/// a stalled run, accept a sample with [`assert_fixed_with`].
 ///
 /// # Panics
 /// When a violation is still there or was not ruled out, when a file is invalid or belongs to none
-/// of the scenarios, or when the folder has no `*.json` files. Subfolders are not read. The
-/// message lists all such files.
+/// of the scenarios, when the folder has no `*.json` files, or when two scenarios have the same name.
+/// Subfolders are not read. The message lists all such files.
 #[track_caller]
 pub fn assert_fixed<P: Saved>(folder: impl AsRef<Path>, scenarios: &[Scenario<P>]) {
-    assert_fixed_with(folder, scenarios, Recheck::default());
+    assert_fixed_with(folder, scenarios, CheckOptions::new());
 }
 
-/// Like [`assert_fixed`], with a chosen effort. `Recheck::default().accept_sample()` lets it pass
-/// when no sampled run has the violation, and the [default check](Scenario::check) lacks only a proof.
+/// Like [`assert_fixed`], with the [`CheckOptions`] of the check, or with a [`Recheck`](super::Recheck).
+/// A budget or a number of runs among them replaces the effort that has found the files.
+///
+/// ```no_run
+/// # use splitbrain::{Saved, Scenario};
+/// use splitbrain::testing::{CheckOptions, assert_fixed_with};
+///
+/// fn stays_fixed<P: Saved>(draft: Scenario<P>) {
+///     let options = CheckOptions::new().known_violation("no-panic", "overflow").accept_sample();
+///     assert_fixed_with("counterexamples", &[draft], options);
+/// }
+/// ```
 ///
 /// # Panics
 /// As [`assert_fixed`].
@@ -73,11 +84,14 @@ pub fn assert_fixed<P: Saved>(folder: impl AsRef<Path>, scenarios: &[Scenario<P>
 pub fn assert_fixed_with<P: Saved>(
     folder: impl AsRef<Path>,
     scenarios: &[Scenario<P>],
-    effort: Recheck,
+    options: impl Into<CheckOptions>,
 ) {
     let scenarios = systems(scenarios);
     let folder = Folder::load(folder.as_ref(), &scenarios, &TypedCodec::<P>::new());
-    folder.assert_no(fixed::objections(&folder.files, &scenarios, type_name::<P::Timer>(), effort));
+    match fixed::objections(&folder.files, &scenarios, type_name::<P::Timer>(), &options.into()) {
+        Ok(objections) => folder.assert_no(objections),
+        Err(why) => panic!("{why}"),
+    }
 }
 
 fn systems<P: Saved>(scenarios: &[Scenario<P>]) -> Vec<AnyScenario> {

@@ -1,17 +1,45 @@
-//! Rewrites regression files after an edit of the model.
+//! Brings regression files up to date after an edit of the model.
+//!
+//! A file is rewritten only if it still fails at its recorded step. Any other trace may show another
+//! bug, so it is saved beside the file.
 
 use serde_json::Value as Json;
 
-use crate::check::fix::{Engines, FixRequest, KeptFile};
-use crate::counterexample::{Counterexample, read, write_whole};
+use crate::check::fix::{FixRequest, KeptFile};
+use crate::counterexample::{Counterexample, FileError, read, write_to_first_free, write_whole};
 use crate::report::Recheck;
+use crate::shrink::fix_status::{bounded_by, contains, walk_near};
 use crate::system::Replay;
 use crate::system::untyped::AnyScenario;
+use crate::testing::CheckOptions;
+use crate::testing::files::kept_name;
 use crate::testing::progress::print_uncaptured;
 use crate::testing::regression::folder::{SavedFile, TestObservers};
 
 /// The environment variable that lets `assert_reproduces` rewrite its files.
 pub(super) const REFRESH_ENV_VAR: &str = "SPLITBRAIN_REFRESH";
+
+/// Why a file stays as it is.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum NotRefreshed {
+    #[error("no violation was found, checked {0}")]
+    NoViolation(String),
+    /// Contains the verdict of the check.
+    #[error("{0}")]
+    Undecided(String),
+    #[error("its new failure does not repeat")]
+    DoesNotRepeat,
+    #[error(transparent)]
+    File(#[from] FileError),
+}
+
+/// Where a new trace comes from.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Source {
+    /// The steps of the old file, as far as they can be adapted to today's messages.
+    OldSteps,
+    Check,
+}
 
 pub(super) fn is_requested() -> bool {
     std::env::var_os(REFRESH_ENV_VAR).is_some_and(|value| value == "1")
@@ -20,67 +48,62 @@ pub(super) fn is_requested() -> bool {
 /// Rewrites a file that reproduces, if its format or its values are now written differently. Its layout alone is
 /// no reason to.
 #[inline]
-pub(super) fn update_values(saved: &SavedFile<'_>, replay: &Replay) -> Result<(), String> {
-    let SavedFile { path, name, file, .. } = saved;
-    let old = read(path).map_err(|error| error.to_string())?;
+pub(super) fn update_values(saved: &SavedFile<'_>, replay: &Replay) -> Result<(), FileError> {
+    let SavedFile { path, name, file, declared, .. } = saved;
     // A migrated file then needs no allowance for former wordings.
     let new = match replay {
         Replay::Breaks { violation, .. } if file.has_same_words(violation) => {
-            file.without_former_wording()
+            file.without_former_wording(declared)
         }
         _ => file.clone(),
     };
-    let new = new.text().map_err(|error| format!("{name}: {error}"))?;
 
+    let (old, new) = (read(path)?, new.text()?);
     let values = |text: &str| serde_json::from_str::<Json>(text).ok();
     if values(&old) != values(&new) {
-        write_whole(path, &new).map_err(|error| error.to_string())?;
+        write_whole(path, &new)?;
         print_uncaptured(&format!("{name}: refreshed, with the same steps and reason\n"));
     }
     Ok(())
 }
 
-/// Replaces a file whose `replay` is not as recorded with a new occurrence of its failure.
-///
-/// # Errors
-/// Why the file stays as it is.
+/// Saves today's form of the failure of a file whose `replay` is not as recorded.
 #[inline]
 pub(super) fn update_failure(
     saved: &SavedFile<'_>,
     scenario: &AnyScenario,
     replay: &Replay,
     timer_type: &'static str,
-) -> Result<(), String> {
-    let SavedFile { path, name, file, .. } = saved;
-    let new = match replay {
-        Replay::Breaks { violation, .. } if is_reworded(file, scenario, replay) => {
-            file.reworded(violation)
-        }
-        Replay::Breaks { steps, violation } => {
-            let found = saved.finish(file.ending_at(*steps, violation), scenario);
-            of_same_kind(found.ok_or("its new failure is not confirmed")?.file, file, scenario)?
-        }
-        Replay::RanToEnd | Replay::WentAnotherWay(_) => {
-            of_same_kind(find_again(saved, scenario, timer_type)?, file, scenario)?
-        }
-    };
-
-    // The next run of the test must accept it.
-    let restored = &new.restore(saved.declared.clone());
-    new.validate(restored, name).map_err(|error| error.to_string())?;
-    if !matches!(new.replayed(restored), Replay::Breaks { steps, violation } if new.is_as_recorded(steps, &violation))
+) -> Result<(), NotRefreshed> {
+    let SavedFile { path, name, file, declared, .. } = saved;
+    if let Replay::Breaks { violation, .. } = replay
+        && is_reworded(file, scenario, replay)
     {
-        return Err("its new failure does not repeat".to_string());
+        let new = file.reworded(violation, declared);
+        let site = site_of(&new, &reproducing(&new, saved)?);
+        write_whole(path, &new.text()?)?;
+        let [was, now] = [file, &new].map(|it| describe(it, scenario, site.as_deref()));
+        print_uncaptured(&format!("{name}: refreshed\n  was: {was}\n  now: {now}\n"));
+        return Ok(());
     }
 
-    let written = new.text().and_then(|text| write_whole(path, &text));
-    written.map_err(|error| error.to_string())?;
+    let (mut new, source) = find_again(saved, scenario, replay, timer_type)?;
+    new.take_effort_of(file, scenario);
+    let restored = &reproducing(&new, saved)?;
+    let numbered = |number| format!("{number}-{}", kept_name(&new));
+    let names = [kept_name(&new)].into_iter().chain((2..).map(numbered));
+    let beside = write_to_first_free(names.map(|name| path.with_file_name(name)), &new.text()?)?;
+
+    let site = site_of(&new, restored);
+    let was = describe(file, scenario, site.as_deref().filter(|_| source == Source::OldSteps));
+    let now = describe(&new, restored, site.as_deref());
+    let advice = match is_same_bug(file, &new, source, scenario) {
+        true => format!("they agree, so remove {name}"),
+        false => format!("they may be two bugs; {name} is kept, and fails until you move it"),
+    };
     print_uncaptured(&format!(
-        "{name}: refreshed\n  was: after step {}: {}\n  now: after step {}: {}\n",
-        file.steps_taken(),
-        file.describe(scenario),
-        new.steps_taken(),
-        new.describe(restored)
+        "{name}: found again, and saved as {}\n  was: {was}\n  now: {now}\n  {advice}\n",
+        beside.display()
     ));
     Ok(())
 }
@@ -93,49 +116,83 @@ pub(super) fn is_reworded(file: &Counterexample, scenario: &AnyScenario, replay:
         && violation.is_panic() == file.failure(scenario).is_panic()
 }
 
-/// Looks for a violation of the file's invariant, as the check of a fix does.
+/// Returns the scenario of a new file, if the next run of the test will accept that.
+#[inline]
+fn reproducing(new: &Counterexample, saved: &SavedFile<'_>) -> Result<AnyScenario, NotRefreshed> {
+    let restored = new.restore(saved.declared.clone());
+    new.validate(&restored, &saved.name)?;
+    match new.replayed(&restored) {
+        Replay::Breaks { steps, violation } if new.is_as_recorded(steps, &violation) => {
+            Ok(restored)
+        }
+        _ => Err(NotRefreshed::DoesNotRepeat),
+    }
+}
+
+/// Looks for a violation of the file's invariant: along its own steps, and then as the check of a fix does.
 #[inline]
 fn find_again(
     saved: &SavedFile<'_>,
     scenario: &AnyScenario,
+    replay: &Replay,
     timer_type: &'static str,
-) -> Result<Counterexample, String> {
-    let fix = FixRequest {
-        declared: scenario,
-        timer_type,
-        effort: Recheck::default().accept_sample(),
-        engines: Engines::Both,
-        claims_repair: false,
-    };
-    let kept = KeptFile { file: saved.file.clone(), restored: scenario.clone() };
-    let judgement = fix.check(&[kept], &mut TestObservers::new(&[saved])).remove(0);
-
-    match judgement.counterexample {
-        Some(found) => Ok(found.file),
-        None if judgement.passes() => {
-            Err(format!("no violation was found, checked {}", judgement.evidence.covered))
+) -> Result<(Counterexample, Source), NotRefreshed> {
+    let file @ Counterexample { steps, invariant, .. } = &saved.file;
+    let adapted = match replay {
+        Replay::Breaks { steps, violation } => Some(file.ending_at(*steps, violation)),
+        Replay::WentAnotherWay(_) if file.run.is_none() => {
+            let walk = walk_near(&bounded_by(scenario, steps), steps, invariant, 1).ok().flatten();
+            walk.map(|(steps, failure)| Counterexample { steps, ..file.with_failure(&failure) })
         }
-        None => Err(judgement.evidence.verdict_in(scenario).to_string()),
+        Replay::WentAnotherWay(_) | Replay::RanToEnd => None,
+    };
+    if let Some(found) = adapted.and_then(|failure| saved.finish(failure, scenario)) {
+        return Ok((found.file, Source::OldSteps));
+    }
+
+    let recheck = Recheck::default().accept_sample();
+    let fix = FixRequest { recheck, claims_repair: false, ..FixRequest::new(scenario, timer_type) };
+    let kept = KeptFile { file: file.clone(), restored: scenario.clone() };
+    let options = CheckOptions::new();
+    let judgement = fix.check(&[kept], &mut TestObservers::new(&saved.name, &options)).remove(0);
+    match judgement.counterexample {
+        Some(found) if found.file.invariant == *invariant => Ok((found.file, Source::Check)),
+        _ if judgement.passes() => Err(NotRefreshed::NoViolation(judgement.evidence.covered)),
+        _ => Err(NotRefreshed::Undecided(judgement.evidence.verdict_in(scenario).to_string())),
     }
 }
 
-/// Returns `new` if it differs from `old` no more than a shrunk failure may.
-fn of_same_kind(
-    new: Counterexample,
+/// Returns whether `new` shows the bug of `old`, and asks as much of a fix.
+#[inline]
+fn is_same_bug(
     old: &Counterexample,
+    new: &Counterexample,
+    source: Source,
     scenario: &AnyScenario,
-) -> Result<Counterexample, String> {
-    let (found, recorded) = (new.failure(scenario), old.failure(scenario));
-    if found.coarse_identity(scenario).matches(&recorded.coarse_identity(scenario))
-        && found.is_panic() == recorded.is_panic()
-    {
-        return Ok(new);
-    }
-    Err(format!(
-        "another kind of failure was found\n  recorded: `{}`: {}\n  found:    `{}`: {}",
-        old.invariant,
-        old.describe(scenario),
-        new.invariant,
-        new.describe(scenario)
-    ))
+) -> bool {
+    let (recorded, found) = (old.failure(scenario), new.failure(scenario));
+    let has_same_reason = found.is_panic() == recorded.is_panic()
+        && found.coarse_identity(scenario).matches(&recorded.coarse_identity(scenario));
+    // A file does not record the line of a panic, so only its own steps can show that.
+    let has_same_line = source == Source::OldSteps || !recorded.is_panic();
+    let asks_as_much = source == Source::OldSteps
+        || contains(scenario, &old.steps)
+            && recorded.cuts() == found.cuts()
+            && old.needs() == new.needs();
+    has_same_reason && has_same_line && asks_as_much
+}
+
+/// Returns the line at which the replay of a file panics.
+#[inline]
+fn site_of(file: &Counterexample, scenario: &AnyScenario) -> Option<String> {
+    Some(file.replayed(scenario).violation()?.site()?.to_string())
+}
+
+fn describe(file: &Counterexample, scenario: &AnyScenario, site: Option<&str>) -> String {
+    let line = match site {
+        Some(site) => format!(" (at {site})"),
+        None if file.failure(scenario).is_panic() => " (at an unknown line)".to_string(),
+        None => String::new(),
+    };
+    format!("after step {}: {}{line}", file.steps_taken(), file.describe(scenario))
 }

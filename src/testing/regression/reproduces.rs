@@ -29,7 +29,9 @@ fn objection(saved: &SavedFile<'_>, timer_type: &'static str) -> Option<Objectio
             eprintln!("{name}: {site}");
         }
         return match refresh::is_requested() {
-            true => refresh::update_values(saved, &replay).err().map(without_trace),
+            true => refresh::update_values(saved, &replay)
+                .err()
+                .map(|error| without_trace(error.to_string())),
             false => None,
         };
     };

@@ -245,8 +245,8 @@ pub(super) fn assert_as_recorded<P: Saved>(text: &str, scenario: &Scenario<P>) {
 
 /// n0 waits until `acks` of its peers have answered.
 #[data(Saved)]
-struct Quorum {
-    acks: usize,
+pub(super) struct Quorum {
+    pub(super) acks: usize,
 }
 
 impl Protocol for Quorum {

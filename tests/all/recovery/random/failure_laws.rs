@@ -18,8 +18,9 @@ use splitbrain::simulate::Campaign;
 use splitbrain::testing::{
     CheckOptions, Checked, Recheck, SimulationOptions, assert_fixed_with, assert_reproduces,
 };
-use splitbrain::{Act, Goal, Links, Omission, Saved, Scenario, WithConnections};
+use splitbrain::{Act, Goal, Links, NodeId, Omission, Saved, Scenario, Step, WithConnections};
 use tempfile::TempDir;
+use test_support::child::in_child;
 use test_support::effort;
 use test_support::engine::with_scripts;
 use test_support::engine::{explore_model, request};
@@ -54,8 +55,10 @@ fn a_check_does_not_pass_if_one_of_its_runs_fails_alone() {
 }
 
 #[test]
-fn an_accepted_fix_passes_the_default_check() {
-    check_cases(Law::HasOneJudge);
+fn assert_fixed_rejects_what_the_default_check_refutes() {
+    let law = || check_cases(Law::HasOneJudge);
+    let Some((code, printed)) = in_child(&[("SPLITBRAIN_REFRESH", "1")], law) else { return };
+    assert_eq!(code, Some(0), "{printed}");
 }
 
 #[test]
@@ -188,36 +191,40 @@ impl<P: Saved> Case<P> {
 
     fn assert_has_one_judge(&self) -> Option<()> {
         let checked = self.check();
-        let (folder, (_, file)) = (saved(&checked)?, checked.counterexample?);
-        let check = |scenario: &Scenario<P>, budget| {
+        let invariant = &checked.counterexample.as_ref()?.1.invariant;
+        let only = |scenario: &Scenario<P>| {
             let mut scenario = scenario.clone();
-            let repeats = scenario
-                .simulation_config()
-                .progress
-                .as_ref()
-                .and(scenario.simulation_config().repeats.or(Some(true)));
-            scenario.invariants.retain(|invariant| invariant.name == file.invariant);
-            scenario.simulation_config_mut().progress.take_if(|goal| goal.name != file.invariant);
-            let options = CheckOptions::new().budget(budget).seed(1).threads(1);
-            scenario.check_using(&repeats.into_iter().fold(options, CheckOptions::repeats))
+            scenario.invariants.retain(|it| it.name == invariant);
+            scenario.simulation_config_mut().progress.take_if(|goal| goal.name != invariant);
+            scenario
         };
+
+        let buggy = only(&self.buggy);
+        let limits = Limits { states: Some(5_000), ..Limits::default() };
+        let explored = buggy.explore_using(&limits.into());
+        let simulated =
+            buggy.simulate_using(&SimulationOptions::new(20, self.seed).shrink_tries(300));
+        let mut folders =
+            Vec::from_iter([&checked, &explored, &simulated].into_iter().flat_map(saved));
+        folders.extend(refreshed(&checked, &self.buggy));
 
         // The last two only move the bug beyond the bounds.
         let mut shallow = self.buggy.clone().depth(2);
         shallow.goals.clear();
         let mut edits = vec![self.disguised.clone(), self.buggy.clone().depth(1), shallow];
         if let Some(correct) = &self.correct {
-            // Without a limit on depth, a missed goal would cost the whole default budget.
             let never = Goal::nodes("never", "A fix has ruled it out.", |_, _| false);
             edits.extend([correct.clone(), correct.clone().depth(4).goal(never)]);
         }
-        let effort = Recheck::default().states([3, 300][self.seed as usize % 2]).runs(5);
+
+        let options = CheckOptions::new().budget(0.005).threads(1).no_warnings().accept_sample();
         for (index, edit) in edits.iter().enumerate() {
-            let accepts =
-                |effort| passes(|| assert_fixed_with(&folder, std::slice::from_ref(edit), effort));
-            if accepts(effort.accept_sample()) || accepts(effort.states(5_000)) {
-                let is_enough = |budget| passes(|| check(edit, budget).assert_no_violation());
-                assert!([0.01, 0.1, 1.0].into_iter().any(is_enough), "edit {index} is accepted");
+            if passes(|| only(edit).check_using(&options).assert_no_violation()) {
+                continue;
+            }
+            for (file, folder) in folders.iter().enumerate() {
+                let assertion = || assert_fixed_with(folder, std::slice::from_ref(edit), &options);
+                assert!(!passes(assertion), "edit {index} is accepted for file {file}");
             }
         }
         Some(())
@@ -313,6 +320,21 @@ fn saved<P: Saved>(checked: &Checked<P>) -> Option<TempDir> {
     let (_, file) = checked.counterexample.as_ref()?;
     let folder = tempfile::tempdir().unwrap();
     file.save(&folder.path().join("bug.json")).unwrap();
+    Some(folder)
+}
+
+/// Returns a folder with only what a refresh makes of a trace whose first step cannot happen.
+fn refreshed<P: Saved>(checked: &Checked<P>, buggy: &Scenario<P>) -> Option<TempDir> {
+    let mut file = checked.counterexample.as_ref()?.1.clone();
+    let first = file.steps.iter().position(|step| step.choices.is_empty())?;
+    file.steps.insert(first, Step::new(NodeId(0), Act::Restart));
+
+    let folder = tempfile::tempdir().unwrap();
+    let outdated = folder.path().join("outdated.json");
+    file.save(&outdated).unwrap();
+    assert_reproduces(&folder, std::slice::from_ref(buggy));
+    std::fs::remove_file(outdated).unwrap();
+    assert_eq!(std::fs::read_dir(&folder).unwrap().count(), 1);
     Some(folder)
 }
 

@@ -5,8 +5,7 @@ use std::any::type_name;
 use crate::catalog::operations::{rebuild, restore};
 use crate::catalog::{AnyModel, Engine, Error, Request};
 use crate::check::CheckRequest;
-use crate::check::costs::Costs;
-use crate::check::fix::{Engines, FixRequest, Judgement, KeptFile, Observers};
+use crate::check::fix::{FixRequest, Judgement, KeptFile, Observers};
 use crate::counterexample::Counterexample;
 use crate::explain::label::{describe_refusal, describe_step};
 use crate::observer::{NoObserver, Observer, StopRecorder};
@@ -18,6 +17,9 @@ use crate::shrink::FixStatus;
 use crate::system::Replay;
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::AnyScenario;
+
+/// The number of runs that check a fix in a scenario that is only simulated.
+const LISTED_RUNS: u64 = 1_000;
 
 impl dyn AnyModel + '_ {
     /// Like [`AnyModel::replay`], which uses [`Recheck::QUICK`], but with a chosen effort.
@@ -48,7 +50,7 @@ impl dyn AnyModel + '_ {
         observer: &mut dyn Observer,
     ) -> Result<(ReplayReport, ReplayDetails), Error> {
         let (file, restored) = restore(self, text, file_name)?;
-        let (kept, declared) = if without_bug {
+        let (kept, mut declared) = if without_bug {
             let declared = rebuild(self, &file, file_name, None)?;
             (KeptFile::after_fix(&file, &declared, file_name)?, declared)
         } else {
@@ -57,20 +59,24 @@ impl dyn AnyModel + '_ {
             (KeptFile { file, restored }, declared)
         };
 
-        // As in `splitbrain check`, the model's table says which engines suit the scenario.
-        let entries = || self.scenarios().iter().filter(|info| info.name == declared.name);
-        let engines = if entries().all(|info| info.engine == Engine::Simulate) {
-            Engines::Simulation
-        } else if entries().any(|info| info.engine == Engine::Simulate) {
-            Engines::Both
-        } else {
-            Engines::Search
-        };
         let selection = Request { scenario: declared.name.clone(), ..Request::default() };
         let timer_type = self.erased(&selection).map_or("", |(_, timer_type)| timer_type);
         let claims_repair = kept.file.protocol != kept.restored.protocol;
-        let fix =
-            FixRequest { declared: &declared, timer_type, effort: *effort, engines, claims_repair };
+
+        // As in `splitbrain check`, the model's table says which engines suit the scenario.
+        let entries = || self.scenarios().iter().filter(|info| info.name == declared.name);
+        let mut request = CheckRequest::default();
+        if entries().all(|info| info.engine == Engine::Simulate) {
+            request.engine = Some(Engine::Simulate);
+            request.runs = effort.own_runs().or(Some(LISTED_RUNS));
+        } else if entries().all(|info| info.engine != Engine::Simulate) {
+            request.simulates = false;
+            // The generated requests are those of the model's other scenarios.
+            declared.keep_only_progress_goal();
+        }
+
+        let fix = FixRequest::new(&declared, timer_type);
+        let fix = FixRequest { request, recheck: *effort, claims_repair, ..fix };
         Ok(ReplayReport::new(&kept, &fix, observer))
     }
 }
@@ -81,11 +87,9 @@ impl ReplayReport {
     pub fn of<P: Saved>(file: &Counterexample<P>, scenario: &Scenario<P>) -> ReplayReport {
         let (declared, timer_type) = (&*scenario.erased(), type_name::<P::Timer>());
         let fix = FixRequest {
-            declared,
-            timer_type,
-            effort: Recheck::QUICK,
-            engines: Engines::Both,
+            recheck: Recheck::QUICK,
             claims_repair: file.protocol != scenario.protocol,
+            ..FixRequest::new(declared, timer_type)
         };
         let kept = KeptFile { file: file.untyped(), restored: declared.clone() };
         ReplayReport::new(&kept, &fix, &mut NoObserver).0
@@ -108,8 +112,9 @@ impl ReplayReport {
         }
 
         let KeptFile { file, restored: scenario } = kept;
-        let Judgement { replay, status, evidence, counterexample, advice, mut notes, remarks } =
-            judgement;
+        let Judgement {
+            replay, status, evidence, counterexample, advice, mut notes, remarks, ..
+        } = judgement;
         for remark in remarks {
             if !notes.contains(&remark) {
                 notes.push(remark);
@@ -151,14 +156,14 @@ impl ReplayReport {
             standing: status,
             result: evidence.verdict_in(fix.declared),
         };
-        let shown = counterexample.filter(|found| Costs::of(&found.scenario).has_cheap_states);
+        let shown = counterexample.filter(|found| !found.scenario.runs_programs());
         let diagram = shown.map(|found| found.file.diagram(&found.scenario));
         (report, ReplayDetails { diagram, advice, notes, has_panicked })
     }
 }
 
 impl Observers for StopRecorder<'_> {
-    fn for_file(&mut self, _: usize) -> &mut dyn Observer {
+    fn for_fixed_work(&mut self) -> &mut dyn Observer {
         self
     }
 

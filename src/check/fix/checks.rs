@@ -1,0 +1,162 @@
+//! The second condition of a fix: the default check holds for the property of each file.
+
+use std::time::Duration;
+
+use crate::catalog::Engine;
+use crate::check::confirmed::{Confirmed, check_and_confirm};
+use crate::check::fix::needs::{Case, Scope};
+use crate::check::fix::{FixRequest, Judgement, KeptFile, Observers};
+use crate::check::{CheckError, CheckRequest};
+use crate::counterexample::Counterexample;
+use crate::observer::Observer;
+use crate::scenario::verdict::Omission;
+use crate::system::untyped::AnyScenario;
+
+/// The factor by which a budget below the default grows, if it has left something uncovered.
+const BUDGET_GROWTH: f64 = 10.0;
+
+/// Checks each case for those of its files that still pass.
+#[inline]
+pub(super) fn run(
+    fix: &FixRequest<'_>,
+    cases: &[Case],
+    files: &[KeptFile],
+    judgements: &mut [Judgement],
+    observers: &mut dyn Observers,
+) {
+    for case in cases {
+        let peers = cases.iter().filter(|other| other.scope == case.scope).count();
+        let mut open = case.files.clone();
+        open.retain(|index| judgements[*index].passes());
+
+        while !open.is_empty() {
+            let saved = Vec::from_iter(open.iter().map(|index| &files[*index].file));
+            let check = CaseCheck::new(fix, case, &saved, peers);
+            let result = check.run(observers);
+
+            // A violation ends a check, so the other properties get another one.
+            let violation = result.as_ref().ok().and_then(|it| it.evidence.violation.as_ref());
+            let violated = violation.map(|it| it.invariant.as_str());
+            let is_decided = |file: &Counterexample| {
+                Some(file.invariant.as_str()) == violated
+                    || saved.iter().all(|other| Some(other.invariant.as_str()) != violated)
+            };
+            for index in open.extract_if(.., |index| is_decided(&files[*index].file)) {
+                let judgement = &mut judgements[index];
+                match &result {
+                    Ok(report) => {
+                        let observer = observers.for_fixed_work();
+                        judgement.add_check(fix, case.scope, report, &files[index], observer);
+                    }
+                    Err(error) => judgement.refuse(format!("the check cannot run: {error}")),
+                }
+            }
+        }
+    }
+}
+
+/// The check of one case, for the properties of some files.
+struct CaseCheck<'a> {
+    fix: &'a FixRequest<'a>,
+    scope: Scope,
+    scenario: AnyScenario,
+    request: CheckRequest,
+    /// The number of runs that follow the check, to match the effort that has found a file.
+    runs: u64,
+}
+
+impl<'a> CaseCheck<'a> {
+    /// The bounds of `peers` traces share one budget.
+    #[inline]
+    fn new(fix: &'a FixRequest<'a>, case: &Case, files: &[&Counterexample], peers: usize) -> Self {
+        let mut scenario = case.scenario.clone();
+        let has_failed = |name: &str| files.iter().any(|file| file.invariant == name);
+        scenario.retain_invariants(|invariant| has_failed(invariant.name));
+        scenario.simulation.progress.take_if(|goal| !has_failed(goal.name));
+        scenario.protocol = scenario.protocol.setting_aside(fix.known);
+
+        let mut request = fix.request.clone();
+        let mut runs = fix.recheck.own_runs().unwrap_or(0);
+        if !fix.has_own_effort {
+            let own = fix.recheck.budget(fix.declared);
+            let recorded = files.iter().filter_map(|file| file.check().budget);
+            let greatest = recorded.map(f64::from).fold(request.budget, f64::max);
+            request.budget = own.unwrap_or(greatest);
+            runs = files.iter().map(|file| fix.recheck.sample(file)).max().unwrap_or(0);
+        }
+
+        request.warnings.short_checks &= case.scope == Scope::Declared;
+        request.warnings.knockouts = false;
+        if case.scope >= Scope::Trace {
+            (request.budget, runs) = (request.budget / peers as f64, 0);
+            (request.engine, request.runs, request.repeats) = (None, None, None);
+        }
+        CaseCheck { fix, scope: case.scope, scenario, request, runs }
+    }
+
+    #[inline]
+    fn run(&self, observers: &mut dyn Observers) -> Result<Confirmed, CheckError> {
+        let mut report = self.within_budget(observers)?;
+
+        if self.runs > 0 && self.request.simulates && report.has_no_violation() {
+            let engine = Some(Engine::Simulate);
+            let request = CheckRequest { engine, runs: Some(self.runs), ..self.request.clone() };
+            report.add_runs(self.check(request, observers.for_fixed_work())?);
+        }
+
+        let states = self.fix.recheck.max_states(self.fix.declared);
+        let may_be_proved = report.has_no_violation()
+            && !report.is_proved
+            && !report.gaps.grows_forever
+            && report.states < states as u64
+            && self.scenario.simulation.progress.is_none()
+            && !self.scenario.lacks_scripts();
+        if may_be_proved && !self.fix.recheck.accepts_sample {
+            let (engine, states) = (Some(Engine::Explore), Some(states));
+            let request = CheckRequest { engine, states, simulates: false, ..self.request.clone() };
+            report.add_search(self.check(request, observers.for_fixed_work())?);
+        }
+        Ok(report)
+    }
+
+    /// Runs the default check. A budget that `Recheck` has lowered grows before it misses a goal.
+    #[inline]
+    fn within_budget(&self, observers: &mut dyn Observers) -> Result<Confirmed, CheckError> {
+        let mut request = self.request.clone();
+        loop {
+            let observer = observers.for_budget(&mut request);
+            let report = self.check(request.clone(), observer)?;
+            let may_grow = !self.fix.has_own_effort
+                && request.budget < self.fix.request.budget
+                && observer.reached_limit().is_none();
+            if !may_grow || !report.needs_more_work() {
+                return Ok(report);
+            }
+            request.budget = (request.budget * BUDGET_GROWTH).min(self.fix.request.budget);
+        }
+    }
+
+    #[inline]
+    fn check(
+        &self,
+        mut request: CheckRequest,
+        observer: &mut dyn Observer,
+    ) -> Result<Confirmed, CheckError> {
+        if let Some(reason) = observer.interrupt(Duration::ZERO).reason() {
+            return Ok(Confirmed::stopped(Omission::Stopped(reason)));
+        }
+        if request.threads == 0 {
+            request.threads = observer.threads();
+        }
+
+        let mut report =
+            check_and_confirm(self.scenario.clone(), self.fix.timer_type, request, observer)?;
+        if self.scope != Scope::Declared {
+            report.forget_goals();
+        }
+        if self.scope >= Scope::Trace {
+            report.forget_narrowing();
+        }
+        Ok(report)
+    }
+}

@@ -1,0 +1,174 @@
+//! The scenarios in which a fix is checked: the declared one, and those that its files need.
+
+use std::borrow::Cow;
+
+use crate::check::fix::{FixRequest, KeptFile};
+use crate::counterexample::Counterexample;
+use crate::scenario::{InvariantKind, NO_PANIC};
+use crate::shrink::fix_status::{
+    bounded_by, contains, seems_within_constraint, stays_within_constraint,
+};
+use crate::system::LivenessViolation;
+use crate::system::untyped::AnyScenario;
+
+/// How a scenario that is checked relates to the declared one.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Scope {
+    /// Only this one must reach the goals.
+    Declared,
+    /// It has the nodes, links, repeated inputs and kinds of fault that a file needs.
+    Wider,
+    /// Its bounds contain a trace that the declared ones exclude.
+    Trace,
+    /// It has the waypoints, with which a check can only find a violation.
+    Waypoints,
+}
+
+impl Scope {
+    pub(super) fn describe(self) -> &'static str {
+        match self {
+            Scope::Declared => "the whole scenario",
+            Scope::Wider => "the scenario with what the file needs",
+            Scope::Trace => "the trace's own bounds",
+            Scope::Waypoints => "the scenario's waypoints",
+        }
+    }
+}
+
+/// A scenario to check, and the indices of the files that need it.
+pub(super) struct Case {
+    pub(super) scope: Scope,
+    pub(super) scenario: AnyScenario,
+    pub(super) files: Vec<usize>,
+}
+
+/// Returns the cases of the `open` files, the declared scenario first.
+#[inline]
+pub(super) fn cases(fix: &FixRequest<'_>, files: &[KeptFile], open: &[usize]) -> Vec<Case> {
+    let mut declared = AnyScenario { waypoints: Vec::new(), ..fix.declared.clone() };
+    for KeptFile { file, .. } in open.iter().map(|index| &files[*index]) {
+        declared = file.failure(fix.declared).with_rebuilds(Cow::Owned(declared)).into_owned();
+    }
+
+    let of_all = |scope, scenario| Case { scope, scenario, files: open.to_vec() };
+    let mut cases = vec![of_all(Scope::Declared, declared.clone())];
+    if !fix.declared.waypoints.is_empty() {
+        let waypoints = fix.declared.waypoints.clone();
+        cases.push(of_all(Scope::Waypoints, AnyScenario { waypoints, ..declared.clone() }));
+    }
+
+    for &index in open {
+        let kept = &files[index];
+        let wider = wider(fix, &declared, &kept.file);
+        let around = around_trace(wider.as_ref().unwrap_or(&declared), fix.declared, kept);
+        for (scope, scenario) in [(Scope::Wider, wider), (Scope::Trace, around)] {
+            let Some(mut scenario) = scenario else { continue };
+            if kept.file.invariant != NO_PANIC {
+                scenario.goals.clear();
+            }
+
+            let case = Case { scope, scenario, files: vec![index] };
+            match cases.iter_mut().find(|other| other.covers(&case, files)) {
+                Some(shared) => shared.files.push(index),
+                None => cases.push(case),
+            }
+        }
+    }
+    cases.sort_by_key(|case| case.scope);
+    cases
+}
+
+impl Case {
+    /// Returns whether checking this makes the case of one other file needless.
+    #[inline]
+    fn covers(&self, other: &Case, files: &[KeptFile]) -> bool {
+        let [this, that] = [self, other].map(|case| &files[case.files[0]].file);
+        let [ours, theirs] = [self, other].map(|case| &case.scenario);
+        let settings =
+            |it: &AnyScenario| (it.nodes, it.links, it.repeats(), it.lost_only_when_down);
+        let faults = |file: &Counterexample| (file.needs(), file.failure(ours).cuts());
+
+        let is_alike = self.scope == other.scope
+            && this.invariant == that.invariant
+            && faults(this) == faults(that)
+            && settings(ours) == settings(theirs)
+            && ours.protocol == theirs.protocol;
+        match self.scope {
+            Scope::Trace => is_alike && contains(ours, &that.steps),
+            _ => is_alike && ours.faults == theirs.faults,
+        }
+    }
+}
+
+/// Returns the declared scenario with what the file needs, unless it has all that.
+#[inline]
+fn wider(
+    fix: &FixRequest<'_>,
+    declared: &AnyScenario,
+    file: &Counterexample,
+) -> Option<AnyScenario> {
+    let mut wider = file.with_missing_faults(declared);
+    if file.nodes > declared.nodes || file.links != declared.links {
+        let larger = wider.as_ref().unwrap_or(declared).with_nodes(file.nodes.max(declared.nodes));
+        wider = Some(AnyScenario { links: file.links, ..larger });
+    }
+
+    let lacks_repeats = file.simulation_in(declared).repeats() == Some(true)
+        && fix.request.simulates
+        && fix.request.repeats.is_none()
+        && !fix.request.repeats_in(declared).unwrap_or(declared.repeats());
+    if lacks_repeats {
+        wider.get_or_insert_with(|| declared.clone()).simulation.repeats = Some(true);
+    }
+    wider
+}
+
+/// Returns a scenario whose search contains the trace of a file, unless that of `checked` does.
+#[inline]
+fn around_trace(
+    checked: &AnyScenario,
+    declared: &AnyScenario,
+    kept: &KeptFile,
+) -> Option<AnyScenario> {
+    let (file, trace) = (&kept.file, &kept.file.steps);
+    if file.run.is_some() {
+        return None;
+    }
+
+    // A fix can derail the trace, so the file's own configuration is asked too.
+    let own = kept.own_scenario(declared);
+    let original = &own.clone().configured(&file.protocol);
+    let is_lasso = is_lasso(file, original);
+    let is_within = stays_within_constraint(original, trace)
+        && (!is_lasso || seems_within_constraint(original, trace));
+    let is_same = (checked.nodes, &checked.protocol) == (own.nodes, &own.protocol);
+    if is_within && is_same && contains(checked, trace) {
+        return None;
+    }
+
+    let prefix = own.prefix.clone().filter(|(_, steps)| trace.starts_with(steps));
+    // Any bound could hide a loop.
+    let mut around = match is_lasso {
+        true => AnyScenario { depth: None, constraints: Vec::new(), ..own },
+        false => bounded_by(&own, trace),
+    };
+    if !is_within {
+        around.constraints.clear();
+    }
+    // The scripts are the inputs of the trace, including the repeated ones.
+    around.simulation.repeats = Some(false);
+    Some(AnyScenario { prefix, waypoints: Vec::new(), ..around })
+}
+
+/// Returns whether the file violates a temporal property, or the fairness of a specification.
+#[inline]
+fn is_lasso(file: &Counterexample, original: &AnyScenario) -> bool {
+    let Some(invariant) = original.find_invariant(&file.invariant) else { return false };
+    if invariant.refinement().is_none() {
+        return invariant.kind() == InvariantKind::Temporal;
+    }
+
+    // An old file has no `violation`, and its reason may have been edited.
+    let lasso = || LivenessViolation::find(original, &file.steps, Some(&file.invariant));
+    file.failure(original).kind().is_some() || lasso().is_some_and(|it| it.prefix.is_some())
+}

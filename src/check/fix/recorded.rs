@@ -1,0 +1,237 @@
+//! The first condition of a fix: the recorded run no longer violates its property.
+
+use std::time::Duration;
+
+use crate::check::fix::{FixRequest, Judgement};
+use crate::counterexample::confirm::leaves_a_node_down;
+use crate::counterexample::{Counterexample, FileError, FoundBy};
+use crate::explain::label::{describe_refusal, describe_step};
+use crate::observer::Observer;
+use crate::protocol::Protocol;
+use crate::scenario::audit::KnownViolation;
+use crate::scenario::failure::needs::LaterFaults;
+use crate::scenario::verdict::Omission;
+use crate::scenario::{StepRules, Violation};
+use crate::shrink::fix_status::{bounded_by, has_cause, seems_within_constraint, walk_near};
+use crate::simulate::Rerun;
+use crate::system::Replay;
+use crate::system::replay::{ReplayDivergence, down_after};
+use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
+use crate::system::waiting::{Wait, give_ups};
+
+/// A saved counterexample, and the fixed scenario with its cluster and links.
+pub(crate) struct KeptFile {
+    pub(crate) file: Counterexample,
+    pub(crate) restored: AnyScenario,
+}
+
+impl KeptFile {
+    /// Adapts a file to the protocol, the links and the added nodes of a fixed scenario.
+    #[inline]
+    pub(crate) fn after_fix(
+        file: &Counterexample,
+        declared: &AnyScenario,
+        file_name: &str,
+    ) -> Result<KeptFile, FileError> {
+        let mut file = file.moved_to(declared);
+
+        // A file says so if its nodes restart, so allowing a restart is no fix.
+        let later = &mut file.recorded.details.needs.later;
+        if *later == LaterFaults::None
+            && declared.faults.restarts > 0
+            && leaves_a_node_down(declared, &file.invariant, &file.steps)
+        {
+            *later = LaterFaults::StayDown(down_after(&file.steps).len() as u16);
+        }
+
+        let restored = file.restore(declared.clone());
+        file.validate(&restored, file_name)?;
+        let (protocol, bug) = (declared.protocol.clone(), declared.bug.clone());
+        Ok(KeptFile { file, restored: AnyScenario { protocol, bug, ..restored } })
+    }
+
+    /// Returns the restored scenario with the faults of the file, and with the scheduler and the
+    /// Byzantine messages that its steps need.
+    #[inline]
+    pub(super) fn own_scenario(&self, declared: &AnyScenario) -> AnyScenario {
+        let KeptFile { file, restored } = self;
+        let mut own = file.with_own_faults(restored.clone(), declared);
+        own.protocol =
+            own.protocol.runtime().scheduled_like(&file.protocol).unwrap_or(own.protocol);
+
+        let is_forged = |step: &AnyStep| match (&step.act, file.protocol.byzantine_nodes()) {
+            (AnyAct::Timeout(timer), Some(byzantine)) => byzantine.forgery_in(timer).is_some(),
+            _ => false,
+        };
+        if file.steps.iter().any(is_forged) {
+            own.protocol =
+                own.protocol.runtime().forging_like(&file.protocol).unwrap_or(own.protocol);
+        }
+
+        let facts = file.failure(&own);
+        let own = facts.for_replay(&own).into_owned();
+        facts.with_missing_faults(&own).unwrap_or(own)
+    }
+}
+
+/// Replays a file, and then follows its run as closely as the handlers allow.
+#[inline]
+pub(super) fn judge(
+    fix: &FixRequest<'_>,
+    kept: &KeptFile,
+    observer: &mut dyn Observer,
+) -> Judgement {
+    let KeptFile { file, restored } = kept;
+    let mut judgement = Judgement::new(replay(fix, file, restored));
+    if let Replay::Breaks { violation, .. } = &judgement.replay {
+        judgement.evidence.violation = Some(violation.clone());
+        judgement.add_drift_note(file, restored);
+        return judgement;
+    }
+
+    let own = &kept.own_scenario(fix.declared);
+    let divergence = match replay(fix, file, own) {
+        Replay::Breaks { steps, violation } => {
+            judgement.is_excluded = true;
+            judgement.confirm(file.ending_at(steps, &violation), file, own, observer);
+            return judgement;
+        }
+        Replay::RanToEnd => None,
+        Replay::WentAnotherWay(divergence) => Some(divergence),
+    };
+
+    match (divergence, &file.run) {
+        (Some(divergence), _) => follow(fix, file, own, &divergence, &mut judgement, observer),
+        (None, Some(stall)) => repeat_plan(stall, file, own, &mut judgement, observer),
+        (None, None) => {}
+    }
+    if judgement.replay == Replay::RanToEnd && !fix.claims_repair {
+        judgement.notes.extend(file.former_cause(restored));
+    }
+    judgement
+}
+
+/// Replays a file. After a repair, a failure counts only if its engine could still have it.
+#[inline]
+fn replay(fix: &FixRequest<'_>, file: &Counterexample, scenario: &AnyScenario) -> Replay {
+    let replay = file.replayed(scenario);
+    let (Replay::Breaks { steps, .. }, true) = (&replay, fix.claims_repair) else { return replay };
+    if let Some(stall) = &file.run {
+        let is_repaired = stall.is_no_longer_stuck(scenario, &file.invariant);
+        return if is_repaired { Replay::RanToEnd } else { replay };
+    }
+
+    let is_simulated = matches!(file.found_by, FoundBy::Simulate { .. });
+    let allowed = if is_simulated { Wait::UntilTimeout } else { Wait::Over };
+    let premature = give_ups(scenario, &file.steps).into_iter().find(|it| it.wait > allowed);
+    let Some(at) = premature.map(|it| it.step).filter(|at| at < steps) else { return replay };
+    let (step, why) = (file.steps[at].clone(), "its client waits for an answer".to_string());
+    Replay::WentAnotherWay(Box::new(ReplayDivergence { at, step, why, enabled: Vec::new() }))
+}
+
+/// Judges a file with a step that cannot happen.
+#[inline]
+fn follow(
+    fix: &FixRequest<'_>,
+    file: &Counterexample,
+    own: &AnyScenario,
+    divergence: &ReplayDivergence,
+    judgement: &mut Judgement,
+    observer: &mut dyn Observer,
+) {
+    let step = describe_step(own, &divergence.step, false);
+    let step = format!("step {} ({step})", file.step_number(divergence.at + 1));
+    let why = describe_refusal(own, &divergence.step, &divergence.why);
+    if file.run.is_some() {
+        return judgement.refuse(format!("does not reach `{}`: {why}", file.invariant));
+    }
+    if file.breaks_nothing() {
+        return judgement.refuse(format!("{step} cannot happen any more: {why}"));
+    }
+
+    let original = &own.clone().configured(&file.protocol);
+    if let Some((lifted, steps, violation)) = replay_excluded(fix, file, own, original) {
+        judgement.is_excluded = true;
+        judgement.notes.push(format!("{step} cannot happen in the scenario: {why}"));
+        return judgement.confirm(file.ending_at(steps, &violation), file, &lifted, observer);
+    }
+    if !has_cause(&file.steps, divergence) {
+        judgement.stale = Some(format!(
+            "the file is stale: {step} cannot happen, and nothing before leads to it; \
+             find the violation again, or remove the file"
+        ));
+    }
+
+    // A refactoring may only have renumbered the messages.
+    let mut near = bounded_by(own, &file.steps);
+    if !seems_within_constraint(original, &file.steps) {
+        near.constraints.clear();
+    }
+    let walks = fix.recheck.walks();
+    let walk = || walk_near(&near, &file.steps, &file.invariant, walks);
+    match observer.interrupt(Duration::ZERO).run(walk) {
+        Ok(Ok(Some((steps, failure))))
+            if KnownViolation::find(fix.known, own, &failure).is_none() =>
+        {
+            let found = Counterexample { steps, ..file.with_failure(&failure) };
+            judgement.confirm(found, file, own, observer);
+        }
+        Ok(Ok(_)) => {}
+        Ok(Err(_)) => {
+            let why = "near the saved trace, a sampled schedule had not recovered at its limit \
+                       (RecoveryConfig::timeouts for each node)";
+            let (invariant, why) = (file.invariant.clone(), why.to_string());
+            judgement.omit(Omission::Recovery { invariant, why });
+        }
+        Err(reason) => judgement.omit(Omission::Stopped(reason)),
+    }
+}
+
+/// Returns the violation of a run that only the scenario keeps from happening, with the number of its
+/// steps and the scenario in which it replays. `original` has the configuration of the file.
+#[inline]
+fn replay_excluded(
+    fix: &FixRequest<'_>,
+    file: &Counterexample,
+    own: &AnyScenario,
+    original: &AnyScenario,
+) -> Option<(AnyScenario, usize, Violation)> {
+    // A repair may change what an unchanged rule sees. Then the rule still admits the old run.
+    if original.protocol != own.protocol && file.replayed(original).violation().is_some() {
+        return None;
+    }
+
+    // The repair may also be to send the message for which a timer has always waited.
+    let step_rules = match file.has_fewer_timing_assumptions(own) {
+        true => StepRules::None,
+        false => StepRules::OnlyTiming,
+    };
+    let lifted = AnyScenario { step_rules, ..own.clone() };
+    match replay(fix, file, &lifted) {
+        Replay::Breaks { steps, violation } => Some((lifted, steps, violation)),
+        Replay::RanToEnd | Replay::WentAnotherWay(_) => None,
+    }
+}
+
+/// Repeats the plan of a stalled run. Any change to the protocol may have shifted the random numbers
+/// that the stall depended on.
+#[inline]
+fn repeat_plan(
+    stall: &Rerun,
+    file: &Counterexample,
+    own: &AnyScenario,
+    judgement: &mut Judgement,
+    observer: &mut dyn Observer,
+) {
+    match observer.interrupt(Duration::ZERO).run(|| stall.still_failing(own, &file.invariant)) {
+        Ok(None) => judgement.runs += Rerun::REPETITIONS,
+        Ok(Some((run, failure))) => {
+            let note =
+                format!("that is run {}: the file's plan, with other random choices", run.run);
+            judgement.notes.push(note);
+            let found = Counterexample { run: Some(run), ..file.with_failure(&failure) };
+            judgement.confirm(found, file, own, observer);
+        }
+        Err(reason) => judgement.omit(Omission::Stopped(reason)),
+    }
+}

@@ -1,0 +1,340 @@
+//! One rule judges a fix, whatever has found its file.
+
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+
+use splitbrain::settings::{Clocks, TimerBound};
+use splitbrain::testing::{Recheck, assert_fixed_with};
+use test_support::child::in_child;
+use test_support::golden::{line_with, panic_message};
+
+use super::faults::Quorum;
+use super::*;
+
+const EXCLUDED: &str = "the scenario excludes this run, but that is no fix";
+
+#[track_caller]
+fn assert_excluded<P: Saved>(folder: &Path, narrower: Scenario<P>) {
+    assert!(passes(|| check(&narrower).assert_no_violation()), "the bug is not excluded");
+    let objection = panic_message(|| assert_fixed(folder, &[narrower]));
+    line_with(&objection, "still violates");
+    assert!(line_with(&objection, EXCLUDED).contains("remove the file"));
+}
+
+/// Repeats a job `retries` times, or until it is acknowledged.
+#[data(Saved)]
+struct Sender {
+    retries: Option<u8>,
+    /// The content of its messages.
+    tag: u8,
+}
+
+impl Sender {
+    fn transmit(&self, left: Option<u8>, out: &mut Outbox<Self>) {
+        out.send(NodeId(1), self.tag);
+        if left != Some(0) {
+            out.set_timer((), 1.s());
+        }
+    }
+}
+
+impl Protocol for Sender {
+    type State = Option<u8>;
+    type Message = u8;
+    type Timer = ();
+    type Input = u32;
+    type Event = u32;
+    fn start(&self, _: &mut Outbox<Self>) -> Option<u8> {
+        self.retries
+    }
+    fn on_input(&self, left: &mut Option<u8>, _: u32, out: &mut Outbox<Self>) {
+        *left = self.retries;
+        self.transmit(*left, out)
+    }
+    fn on_timeout(&self, left: &mut Option<u8>, _: (), out: &mut Outbox<Self>) {
+        *left = left.map(|left| left - 1);
+        self.transmit(*left, out)
+    }
+    fn on_message(&self, _: &mut Option<u8>, from: NodeId, tag: u8, out: &mut Outbox<Self>) {
+        if out.me() == NodeId(1) {
+            return out.send(from, tag);
+        }
+        out.cancel_timer(());
+        out.emit(1);
+    }
+}
+
+fn sender(retries: impl Into<Option<u8>>) -> Scenario<Sender> {
+    Scenario::new("sender", Sender { retries: retries.into(), tag: 0 }, 2)
+        .client([(at(0), 1)])
+        .faults(DROP)
+        .timer("retries", |_| true, TimerBound::Times(1))
+        .invariant(answered())
+        .goal(any_event())
+}
+
+#[test]
+fn a_fix_must_pass_the_default_check_whatever_has_found_the_file() {
+    check(&sender(15)).assert_violates("answered");
+    let findings = [
+        ("explored", sender(0).explore()),
+        ("simulated", sample(&sender(0), 100)),
+        ("short", sender(0).check_using(&options().budget(0.05))),
+        ("searched", sender(0).check_using(&options().no_simulation())),
+    ];
+    for (name, checked) in findings {
+        let folder = keep(name, checked, "answered");
+        assert_rejected(&folder, sender(3));
+        assert_rejected(&folder, sender(15));
+        assert_fixed(&folder, &[sender(None)]);
+    }
+}
+
+#[test]
+fn a_fix_gets_the_runs_and_the_inputs_that_have_found_the_file() {
+    let longer = options().runs(1000).repeats(true);
+    sender(100).check_using(&longer).assert_violates("answered");
+    check(&sender(100)).assert_holds();
+
+    let folder = keep("more-runs", sender(0).check_using(&longer), "answered");
+    assert_rejected(&folder, sender(100));
+    assert_fixed(&folder, &[sender(None)]);
+    assert_fixed_with(&folder, &[sender(100)], options().budget(1.0).repeats(false));
+}
+
+#[test]
+fn a_file_records_only_a_budget_above_the_default() {
+    let json = |budget| {
+        sender(0).check_using(&options().budget(budget)).assert_violates("answered").to_json()
+    };
+    assert!(json(3.0).contains(r#""budget":3"#));
+    assert_eq!(json(0.5), json(1.0));
+    assert!(!json(1.0).contains("budget"));
+}
+
+#[test]
+fn a_test_can_say_that_its_scenario_is_valid_only_within_its_bounds() {
+    let folder = keep("bounded", check(&sender(0)), "answered");
+    line_with(&panic_message(|| assert_fixed(&folder, &[sender(3)])), "no_simulation()");
+    assert_fixed_with(&folder, &[sender(3)], options().no_simulation());
+    assert!(!passes(|| assert_fixed_with(&folder, &[sender(0)], options().no_simulation())));
+}
+
+#[test]
+fn a_half_fix_is_checked_with_the_kinds_of_fault_that_the_scenario_has_dropped() {
+    let folder = keep("dropped", sender(0).explore(), "answered");
+    assert_rejected(&folder, sender(3).faults(Faults::NONE));
+    assert_fixed(&folder, &[sender(None).faults(Faults::NONE)]);
+
+    let mut renumbered = sender(0).faults(Faults::NONE);
+    renumbered.protocol.tag = 1;
+    assert_rejected(&folder, renumbered);
+}
+
+#[test]
+fn an_input_guard_is_no_fix() {
+    let folder = keep("guard", check(&parser(100..200)), "no-panic");
+    let guarded = |scenario: Scenario<Parser>| scenario.input_guard(|_, _, size| *size >= 200);
+    assert_excluded(&folder, guarded(parser(100..200)));
+    assert_fixed_with(&folder, &[guarded(parser(0..0))], Recheck::QUICK);
+}
+
+#[test]
+fn a_restart_is_no_fix() {
+    let quorum = |acks, faults| {
+        Scenario::new("quorum", Quorum { acks }, 4)
+            .may_crash((1..4).map(NodeId))
+            .client([(at(0), 1)])
+            .faults(faults)
+            .goal(any_event())
+            .invariant(answered())
+    };
+    let stays_down = Faults { crashes: 1, ..Faults::NONE };
+    let folder = keep("restart", check(&quorum(3, stays_down)), "answered");
+    assert_excluded(&folder, quorum(3, CRASH));
+    assert_fixed(&folder, &[quorum(2, CRASH)]);
+}
+
+/// n1 takes over when its timer fires, unless it has heard from n0. It also obeys any message.
+#[data(Saved)]
+struct Backup {
+    /// Whether n0 says that it is alive.
+    beats: bool,
+    /// The reading of its clock from which n1 takes over by itself.
+    lease: u64,
+}
+
+impl Protocol for Backup {
+    /// Whether the node has taken over.
+    type State = bool;
+    /// Whether to take over.
+    type Message = bool;
+    type Timer = ();
+    type Input = Nothing;
+    type Event = Nothing;
+    fn start(&self, out: &mut Outbox<Self>) -> bool {
+        match out.me() {
+            NodeId(0) if self.beats => out.send(NodeId(1), false),
+            NodeId(1) => out.set_timer((), 1.s()),
+            _ => {}
+        }
+        false
+    }
+    fn on_message(&self, leads: &mut bool, _: NodeId, obeys: bool, out: &mut Outbox<Self>) {
+        *leads |= obeys && out.me() == NodeId(1);
+        out.cancel_timer(());
+    }
+    fn on_timeout(&self, leads: &mut bool, _: (), out: &mut Outbox<Self>) {
+        *leads |= self.lease == 0 || out.now() >= self.lease;
+    }
+}
+
+fn backup(beats: bool, lease: u64) -> Scenario<Backup> {
+    let alone = Invariant::<Backup>::nodes("alone", "One node leads.", |backup, nodes| {
+        let has_expired = nodes[0].clock.is_some_and(|now| now + 1 >= backup.lease);
+        require(!nodes[1].state || has_expired, "both lead")
+    });
+    Scenario::new("backup", Backup { beats, lease }, 3).invariant(alone)
+}
+
+fn patient(scenario: Scenario<Backup>) -> Scenario<Backup> {
+    scenario.timers_wait_for("timeouts are long", |_| true, |_, _| true)
+}
+
+#[test]
+fn less_skew_is_no_fix() {
+    let skewed = |apart| {
+        let of = vec![NodeId(0), NodeId(1)];
+        backup(false, 3).clocks(Clocks { of, until: 4, apart, tick: 1.s() })
+    };
+    assert_excluded(&keep("skew", skewed(2).explore(), "alone"), skewed(1));
+}
+
+#[test]
+fn a_new_timing_assumption_is_no_fix() {
+    assert_excluded(&keep("timing", backup(true, 0).explore(), "alone"), patient(backup(true, 0)));
+}
+
+#[test]
+fn a_message_for_which_a_timer_has_always_waited_is_a_fix() {
+    let folder = keep("heartbeat", patient(backup(false, 0)).explore(), "alone");
+    assert_fixed(&folder, &[patient(backup(true, 0))]);
+
+    // The same if the repair is in the code, and not in the configuration.
+    let path = folder.join("bug.json");
+    let text = std::fs::read_to_string(&path).unwrap();
+    assert!(text.contains(r#""beats":false"#), "{text}");
+    std::fs::write(path, text.replace(r#""beats":false"#, r#""beats":true"#)).unwrap();
+    assert_fixed(&folder, &[patient(backup(true, 0))]);
+}
+
+#[test]
+fn fewer_byzantine_messages_are_no_fix() {
+    let lying = |lies| patient(backup(true, 0)).with_byzantine([(NodeId(2), lies)]);
+    let folder = keep("byzantine", lying(vec![false, true]).explore(), "alone");
+    assert_excluded(&folder, lying(vec![false]));
+}
+
+#[test]
+fn a_known_violation_may_remain_beside_the_fixed_one() {
+    /// Panics at each of these inputs, with its number.
+    #[data(Saved)]
+    struct Picky(Vec<u32>);
+
+    impl Protocol for Picky {
+        type State = ();
+        type Message = Nothing;
+        type Timer = Nothing;
+        type Input = u32;
+        type Event = Nothing;
+        fn start(&self, _: &mut Outbox<Self>) {}
+        fn on_message(&self, _: &mut (), _: NodeId, _: Nothing, _: &mut Outbox<Self>) {}
+        fn on_input(&self, _: &mut (), input: u32, _: &mut Outbox<Self>) {
+            assert!(!self.0.contains(&input), "input {input}");
+        }
+    }
+
+    let picky = |bugs: &[u32]| {
+        let scenario = Scenario::new("picky", Picky(bugs.to_vec()), 1);
+        [scenario.client([(at(0), 1)]).client([(at(0), 2)])]
+    };
+    let folder = keep("known", check(&picky(&[1])[0]), "no-panic");
+    let known = |text| options().known_violation("no-panic", text);
+    assert!(!passes(|| assert_fixed(&folder, &picky(&[2]))));
+    assert_fixed_with(&folder, &picky(&[2]), known("input 2"));
+    // The violation of the file itself cannot be set aside.
+    assert!(!passes(|| assert_fixed_with(&folder, &picky(&[1, 2]), known("input"))));
+}
+
+#[test]
+fn files_that_need_the_same_check_share_it() {
+    /// How often a node has got the input that no file has, as each search and each simulation sends it.
+    static CALLS: AtomicU64 = AtomicU64::new(0);
+
+    /// Passes on jobs, and must not run those below this number.
+    #[data(Saved)]
+    struct Jobs(u32);
+
+    impl Protocol for Jobs {
+        type State = ();
+        type Message = u32;
+        type Timer = Nothing;
+        type Input = u32;
+        type Event = u32;
+        fn start(&self, _: &mut Outbox<Self>) {}
+        fn on_input(&self, _: &mut (), job: u32, out: &mut Outbox<Self>) {
+            CALLS.fetch_add(u64::from(job == 6), Relaxed);
+            out.send(NodeId(1), job);
+        }
+        fn on_message(&self, _: &mut (), _: NodeId, job: u32, out: &mut Outbox<Self>) {
+            assert!(job >= self.0, "job {job}");
+            out.emit(job);
+        }
+    }
+
+    let jobs = |least| {
+        let scenario = Scenario::new("jobs", Jobs(least), 2).goal(any_event());
+        (0..7).fold(scenario, |scenario, job| scenario.client([(at(0), job)]))
+    };
+    let [one, six] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let mut remaining = options().no_simulation();
+    for job in 0..6 {
+        let checked = jobs(6).check_using(&remaining);
+        let file = checked.assert_violates("no-panic");
+        file.save(&six.path().join(format!("{job}.json"))).unwrap();
+        file.save(&one.path().join("last.json")).unwrap();
+        remaining = remaining.known_violation("no-panic", &format!("job {job}"));
+    }
+
+    let calls = |work: &dyn Fn()| {
+        CALLS.store(0, Relaxed);
+        work();
+        CALLS.load(Relaxed)
+    };
+    for options in [options().no_simulation().no_warnings(), options().no_warnings()] {
+        let of_one_check = calls(&|| jobs(0).check_using(&options).assert_holds());
+        for folder in [&one, &six] {
+            let checks = calls(&|| assert_fixed_with(folder, &[jobs(0)], &options));
+            assert_eq!((checks / of_one_check, checks % of_one_check), (1, 0));
+        }
+    }
+}
+
+#[test]
+fn two_scenarios_of_one_name_are_an_error() {
+    let folder = keep("twice", sender(0).explore(), "answered");
+    let message = panic_message(|| assert_fixed(&folder, &[sender(None), sender(0)]));
+    line_with(&message, "two scenarios are called `sender`");
+}
+
+#[test]
+fn a_subfolder_with_a_file_of_the_scenario_gets_a_note() {
+    let work = || {
+        let folder = keep("nested", sender(0).explore(), "answered");
+        keep("nested/old/older", sender(0).explore(), "answered");
+        keep("nested/other", backup(true, 0).explore(), "alone");
+        assert_fixed(&folder, &[sender(None)]);
+    };
+    let Some((code, printed)) = in_child(&[], work) else { return };
+    assert_eq!((code, printed.matches("reads no subfolder").count()), (Some(0), 1), "{printed}");
+    assert!(line_with(&printed, "reads no subfolder").contains("older has files of"));
+}
