@@ -156,7 +156,7 @@ impl ReplayReport {
             standing: status,
             result: evidence.verdict_in(fix.declared),
         };
-        let shown = counterexample.filter(|found| !found.scenario.runs_programs());
+        let shown = counterexample.filter(|found| !found.scenario.runtime_kind().is_programs());
         let diagram = shown.map(|found| found.file.diagram(&found.scenario));
         (report, ReplayDetails { diagram, advice, notes, has_panicked })
     }
