@@ -417,6 +417,9 @@ pub(super) fn shrink(
     if file.breaks_nothing() {
         return Err(Error::NothingToShrink("it breaks nothing".to_string()));
     }
+    if file.is_undecided() {
+        return Err(Error::NothingToShrink("it is an undecided run, and no violation".to_string()));
+    }
     let given = Given::as_in(&file, &scenario);
     let Finished { scenario, file, before, shrinking: Shrinking { tries, stages } } =
         finish_file(file, given, Some(effort), observer)

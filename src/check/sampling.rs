@@ -11,7 +11,6 @@ use crate::check::notes::EngineNotes;
 use crate::check::report::CheckSize;
 use crate::check::turn::{Ending, Turn};
 use crate::check::{CheckError, CheckRequest};
-use crate::explain::liveness::render_undecided;
 use crate::observer::{LimitReached, Observer, grace_for};
 use crate::report::limitations::simulated_pass_notes;
 use crate::scenario::facts::{Note, UndecidedRun};
@@ -461,8 +460,7 @@ impl Sampling {
     /// Renders the first run that left recovery undecided.
     pub(super) fn undecided_run(&self) -> Option<UndecidedRun> {
         let sample = self.results().find_map(|simulated| simulated.undecided.as_ref())?;
-        let run = sample.continuation.clone();
-        Some(render_undecided(self.scenario(), sample.invariant, &sample.trace, run))
+        Some(sample.to_report(self.scenario()))
     }
 
     /// Returns whether the runs that follow a timed run count toward the minimum.

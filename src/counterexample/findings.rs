@@ -3,6 +3,7 @@
 
 use crate::counterexample::confirm::Refusal;
 use crate::counterexample::finish::{Candidate, FailingRun, Finished, Given, finish};
+use crate::counterexample::undecided::{finish_searched, finish_simulated};
 use crate::counterexample::{Counterexample, FoundBy};
 use crate::explore::{Exploration, Found};
 use crate::observer::Observer;
@@ -48,6 +49,7 @@ pub(crate) fn finish_search(
             }
         }
     }
+    finish_searched(&mut explored.searched.facts, given, observer);
     finished
 }
 
@@ -136,6 +138,7 @@ pub(crate) fn finish_simulation(
         finished.push(finish_run(failure, plans, sequel.as_deref(), given, effort, observer)?);
         Ok(())
     });
+    finish_simulated(simulated, given, observer);
     finished.into_iter().next()?
 }
 

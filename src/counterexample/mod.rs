@@ -15,6 +15,7 @@ mod hints;
 pub(crate) mod listing;
 mod recorded;
 mod replay;
+pub(crate) mod undecided;
 mod validate;
 
 use std::collections::BTreeMap;
@@ -166,7 +167,7 @@ impl<P: Protocol> Counterexample<P> {
         Counterexample { run: Some(run), ..file }
     }
 
-    /// Returns whether this is a saved trace without a violation.
+    /// Returns whether this is a saved trace that names no invariant, such as a run to a goal.
     pub fn breaks_nothing(&self) -> bool {
         self.invariant.is_empty()
     }

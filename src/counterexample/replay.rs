@@ -29,7 +29,10 @@ impl<P: Protocol> Counterexample<P> {
         self.with_recorded_faults(&restored).into_owned()
     }
 
-    fn with_recorded_faults<'s>(&self, scenario: &'s Scenario<P>) -> Cow<'s, Scenario<P>> {
+    pub(super) fn with_recorded_faults<'s>(
+        &self,
+        scenario: &'s Scenario<P>,
+    ) -> Cow<'s, Scenario<P>> {
         self.with_recorded_lives(self.failure(scenario).for_replay(scenario))
     }
 
@@ -53,7 +56,11 @@ impl<P: Protocol> Counterexample<P> {
                 .replay_run(run, &self.with_recorded_lives(Cow::Borrowed(scenario)).erased());
         }
         let scenario = self.with_recorded_faults(scenario);
-        replayed(&scenario.erased(), &untyped_steps(&self.steps), self.target())
+        let scenario = &scenario.erased();
+        if self.shows_no_failure(scenario) {
+            return Replay::RanToEnd;
+        }
+        replayed(scenario, &untyped_steps(&self.steps), self.target())
     }
 
     /// A stalled run has no steps, so its inputs are only the same while their strategy is.
@@ -74,6 +81,9 @@ impl<P: Protocol> Counterexample<P> {
     /// If the file does not fail, returns how the rules of an earlier release may have caused its failure.
     pub(crate) fn former_cause(&self, scenario: &Scenario<P>) -> Option<String> {
         let name = &self.invariant;
+        if self.is_undecided() {
+            return None;
+        }
         if self.run.is_some() {
             return scenario.has_eager_requests().then(|| {
                 "if an earlier release saved the file, it may have stalled only because its clients \
@@ -97,6 +107,9 @@ impl<P: Protocol> Counterexample<P> {
     pub(crate) fn unrecovered(&self, scenario: &Scenario<P>) -> Option<Unrecovered> {
         let scenario = self.with_recorded_faults(scenario);
         let system = scenario.erased();
+        if self.shows_no_failure(&system) {
+            return None;
+        }
         let steps = untyped_steps(&self.steps);
         let state = replay_all(&system, &steps).ok()?;
         Unrecovered::after(&system, &steps, &state, self.target())
@@ -144,6 +157,9 @@ impl<P: Protocol> Counterexample<P> {
 
     /// Renders the trace. For a run, only the end is shown in full.
     pub fn render(&self, scenario: &Scenario<P>) -> RenderedTrace {
+        if let Some(undecided) = self.undecided_trace(scenario) {
+            return undecided.render(&scenario.erased());
+        }
         match &self.run {
             Some(run) => render_run(scenario, run, &self.invariant),
             None => render(&self.with_recorded_faults(scenario), &self.steps, self.target()),
@@ -152,6 +168,9 @@ impl<P: Protocol> Counterexample<P> {
 
     /// Returns the compact diagram of the trace, or of the end of a run.
     pub fn diagram(&self, scenario: &Scenario<P>) -> CompactDiagram {
+        if let Some(undecided) = self.undecided_trace(scenario) {
+            return CompactDiagram::of_undecided(&scenario.erased(), &undecided);
+        }
         if let Some(run) = &self.run {
             return CompactDiagram::of_run(&scenario.erased(), run, &self.invariant);
         }
@@ -162,6 +181,9 @@ impl<P: Protocol> Counterexample<P> {
     /// Returns the space-time diagram as a self-contained SVG document. It shows nodes and messages
     /// as the protocol [describes](Protocol::describe_state) them.
     pub fn to_svg(&self, scenario: &Scenario<P>, highlights: &Highlights) -> String {
+        if let Some(undecided) = self.undecided_trace(scenario) {
+            return undecided.render(&scenario.erased()).to_svg_highlighting(highlights);
+        }
         if let Some(run) = &self.run {
             return run_to_svg(&scenario.erased(), run, &self.invariant, highlights);
         }

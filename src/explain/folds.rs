@@ -1,5 +1,7 @@
 //! Finds the runs of clock ticks and the repeated rounds that diagrams show in one row.
 
+use std::cmp::Reverse;
+
 use serde::Serialize;
 
 use crate::explain::change::{NodeChange, Part};
@@ -7,12 +9,18 @@ use crate::explain::notation::{Notation, abbreviate, push_unique};
 use crate::explain::rendered::{RenderedStep, RenderedTrace, StepKind};
 use crate::explain::step_words::named;
 use crate::util::changes::Diff;
+use crate::util::lists::SharedSort;
 use crate::util::words::{pluralize, to_strings};
 
 /// The most steps in a round, not counting ticks.
 const MAX_ROUND: usize = 24;
 /// The fewest steps of repeated rounds that are worth folding, not counting ticks.
 const MIN_REPEATED: usize = 3;
+/// The most rows that an undecided run has after faults stop, and the last steps that a longer one keeps.
+const MAX_UNDECIDED_ROWS: usize = 16;
+const LAST_UNDECIDED_STEPS: usize = 8;
+/// The most kinds of step, of event and of change that the fold of such a run names.
+const MAX_NAMED: usize = 6;
 
 /// Consecutive steps that are shown in one row.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
@@ -36,6 +44,51 @@ impl RenderedTrace {
         breaks.extend(self.prefix.as_ref().map(|(steps, _)| *steps));
         find_folds(&self.steps, &self.nodes, &breaks, kept)
     }
+
+    /// If the rounds of an undecided run differ too much for these `folds`, replaces them with one that
+    /// counts all but its last steps.
+    #[inline]
+    pub(super) fn folding_undecided(&self, mut folds: Vec<Fold>) -> Vec<Fold> {
+        let (Some(_), [.., (start, _), (end, _)]) = (&self.undecided, &self.remarks[..]) else {
+            return folds;
+        };
+        let own = folds.iter().filter(|fold| fold.first > *start);
+        let rows = end - start - own.map(|fold| fold.last - fold.first).sum::<usize>();
+        if rows <= MAX_UNDECIDED_ROWS || *end > self.steps.len() {
+            return folds;
+        }
+
+        let last = end - LAST_UNDECIDED_STEPS;
+        let steps = &self.steps[*start..last];
+        let notation = Notation::of(&self.steps);
+        let names = most_frequent(steps.iter().map(|step| step_name(step, &notation)));
+        let events = steps.iter().flat_map(|step| &step.events);
+        let events = most_frequent(events.map(|event| notation.name(event)));
+
+        let mut changes = Vec::from_iter((!events.is_empty()).then(|| format!("emits {events}")));
+        changes.extend(net_changes(steps, &self.nodes, true).into_iter().take(MAX_NAMED));
+        let summary = format!("{}: {names}", pluralize(steps.len(), "step"));
+        folds.retain(|fold| fold.first <= *start);
+        folds.push(Fold { first: start + 1, last, summary, changes });
+        folds
+    }
+}
+
+/// Counts the most frequent names: `40 × Ping, 3 × Ack`.
+#[inline]
+fn most_frequent(names: impl Iterator<Item = String>) -> String {
+    let mut counts: Vec<(String, usize)> = Vec::new();
+    for name in names {
+        match counts.iter_mut().find(|(known, _)| *known == name) {
+            Some((_, count)) => *count += 1,
+            None => counts.push((name, 1)),
+        }
+    }
+
+    counts.shared_sort_by_key(|(_, count)| Reverse(*count));
+    let named = counts.iter().take(MAX_NAMED).map(|(name, count)| format!("{count} × {name}"));
+    let rest = (counts.len() > MAX_NAMED).then(|| "…".to_string());
+    Vec::from_iter(named.chain(rest)).join(", ")
 }
 
 /// Returns the folds of `steps` in order. None continues past a step in `breaks`, or includes the

@@ -1,21 +1,14 @@
 //! Counterexamples to liveness: a trace with a fault-free continuation that does not recover, or a
 //! lasso of a transition system.
 
-use crate::explain::CompactDiagram;
-use crate::explain::described::Wording;
-use crate::explain::renderer::render_from;
-use crate::protocol::Act;
 use crate::protocol::cuts::Cuts;
 use crate::protocol::node::try_user_code;
-use crate::recovery::{FailingRun, UnfinishedRun};
+use crate::recovery::FailingRun;
 use crate::scenario::Violation;
-use crate::scenario::facts::UndecidedRun;
-use crate::system::replay::without_monitors;
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyInvariant, AnyScenario, AnyStep};
 use crate::system::{LivenessViolation, SearchState};
 use crate::util::lists::SharedSort;
-use crate::util::words::pluralize;
 
 /// A trace and its continuation after faults stop. Diagrams and the `play` page show both; a saved
 /// file holds only the trace. The trace of a lasso includes its loop, and has no continuation.
@@ -127,52 +120,12 @@ fn stability_remarks(
     remarks.split_off(before_loop.min(remarks.len().saturating_sub(2)))
 }
 
-/// The lines that are kept at each end of an undecided run whose rounds differ too much to fold.
-const UNDECIDED_LINES: usize = 25;
-
-/// Renders a trace, and the run after it that the recovery search gave up on.
-pub(crate) fn render_undecided(
-    scenario: &AnyScenario,
-    invariant: &'static str,
-    trace: &[AnyStep],
-    UnfinishedRun { run, growing, .. }: UnfinishedRun,
-) -> UndecidedRun {
-    let steps = [trace, &run.steps].concat();
-    // What keeps growing may be a field that the protocol's description leaves out.
-    let mut rendered = render_from(&without_monitors(scenario), None, &steps, Wording::Debug).0;
-    rendered.remarks = vec![faults_stop(scenario, trace, &run)];
-    rendered.remarks.extend(
-        run.loop_start
-            .map(|start| (trace.len() + start, "the following steps can repeat".to_string())),
-    );
-    let end = match run.reason.to_string().as_str() {
-        "" => format!("the check gives up here: `{invariant}` holds, but may be lost later"),
-        reason => format!("the check gives up here: {}", scenario.with_node_names(reason)),
-    };
-    rendered.remarks.push((steps.len(), end));
-    let text = CompactDiagram::from_trace(rendered).to_text();
-    let mut lines = Vec::from_iter(text.lines());
-    let omitted = lines.len().saturating_sub(2 * UNDECIDED_LINES);
-    let gap = format!("… {omitted} more lines …");
-    if omitted > 1 {
-        lines.splice(UNDECIDED_LINES..UNDECIDED_LINES + omitted, [gap.as_str()]);
-    }
-    let cause = undecided_cause(scenario, &run);
-    UndecidedRun { invariant, cause, growing, diagram: lines.join("\n") + "\n" }
-}
-
-/// Says what is still wrong at the end of a run that the recovery search gave up on.
-fn undecided_cause(scenario: &AnyScenario, run: &FailingRun) -> String {
-    let timeouts = run.steps.iter().filter(|step| matches!(step.act, Act::Timeout(_))).count();
-    let length = match timeouts {
-        0 => pluralize(run.steps.len(), "step"),
-        _ => pluralize(timeouts, "timeout"),
-    };
-    format!("{} after {length}", scenario.with_node_names(&run.reason.to_string()))
-}
-
 /// Returns the remark on where faults stop in `run`, which continues `trace`.
-fn faults_stop(scenario: &AnyScenario, trace: &[AnyStep], run: &FailingRun) -> (usize, String) {
+pub(super) fn faults_stop(
+    scenario: &AnyScenario,
+    trace: &[AnyStep],
+    run: &FailingRun,
+) -> (usize, String) {
     let mut remark = "faults stop here".to_string();
     if !run.cuts.is_empty() {
         remark += &scenario.with_node_names(&format!(", except for the cut {}", run.cuts));

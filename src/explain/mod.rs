@@ -40,6 +40,7 @@ mod text_row;
 mod timeline;
 #[cfg(test)]
 pub(crate) mod toy;
+mod undecided;
 
 use self::described::Wording;
 use crate::protocol::{Protocol, Step};

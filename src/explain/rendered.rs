@@ -6,6 +6,7 @@ use serde::Serialize;
 
 use crate::explain::change::{NodeChange, Part};
 use crate::explain::label::{Choices, StepLabel};
+use crate::explain::undecided::Undecided;
 use crate::protocol::StateView;
 use crate::protocol::asides::Aside;
 use crate::simulate::StallKind;
@@ -53,6 +54,9 @@ pub struct RenderedTrace {
     /// The protocol's view of each node before the first step, if it is described.
     #[serde(skip)]
     pub(crate) initial_views: Vec<Option<Arc<StateView>>>,
+    /// Set if the check has given up at the last step.
+    #[serde(skip)]
+    pub(crate) undecided: Option<Undecided>,
 }
 
 /// One step of a [`RenderedTrace`].
@@ -289,6 +293,7 @@ impl RenderedTrace {
             ending,
             runs_programs: scenario.runtime_kind().is_programs(),
             initial_views: Vec::new(),
+            undecided: None,
         }
     }
 

@@ -6,13 +6,14 @@ use std::sync::Arc;
 
 use splitbrain_invariants::interrupt;
 
-use crate::explain::liveness::render_undecided;
 use crate::explore::Limits;
 use crate::explore::findings::{Search, SearchEnd, one_sample};
 use crate::observer::{Observer, Progress};
 use crate::protocol::Protocol;
 use crate::protocol::cuts::Cuts;
-use crate::recovery::{Batching, Origin, OriginVisitor, Recovery, RecoveryResult, RecoverySize};
+use crate::recovery::{
+    Batching, Origin, OriginVisitor, Recovery, RecoveryResult, RecoverySize, UndecidedTrace,
+};
 use crate::scenario::Violation;
 use crate::scenario::audit::KnownViolation;
 use crate::scenario::facts::{RecoveryBound, StopReason, UndecidedRun};
@@ -225,14 +226,20 @@ impl<'a, S: Search<'a>> Case<'_, S> {
                 let RecoveryResults { unknown, stopped, .. } = &mut *self.results;
                 stopped.extend(unknown.last().filter(|_| is_stopped).cloned());
             }
-            RecoveryResult::Undecided { origin, mut reason } => {
-                let (trace, state) = (witnesses.trace(origin), witnesses.state(origin));
+            RecoveryResult::Undecided { origin, reason } => {
+                let (steps, state) = (witnesses.trace(origin), witnesses.state(origin));
                 if self.results.undecided.iter().all(|run| run.invariant != name)
-                    && let Some(run) = Recovery::new(scenario, invariant, cuts)
+                    && let Some(continuation) = Recovery::new(scenario, invariant, cuts)
                         .undecided_run(Origin::State(&state))
                 {
-                    reason += &run.advice;
-                    self.results.undecided.push(render_undecided(scenario, name, &trace, run));
+                    let trace = UndecidedTrace {
+                        invariant: name,
+                        steps,
+                        continuation,
+                        simulated: None,
+                        file: None,
+                    };
+                    self.results.undecided.push(trace.to_report(scenario));
                 }
                 self.give_up(cuts, reason);
             }

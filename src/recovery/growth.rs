@@ -9,8 +9,8 @@ use crate::system::growth::{Growth, SECTIONS, keep_growing};
 const MAX_EXAMINED: usize = 64;
 
 impl InternedParts<'_> {
-    /// Returns what grows along the states of a run, and advice to append to the reason.
-    pub(super) fn explain_growth(&self, run: &[Key]) -> (Vec<String>, String) {
+    /// Returns what grows along the states of a run, and what may make the check conclusive.
+    pub(super) fn explain_growth(&self, run: &[Key]) -> (Vec<String>, Option<String>) {
         let mut growth = Growth::default();
         let message = |id: &u32| match &self.messages[*id as usize].payload {
             InFlightPayload::Message { message, .. } => Some(message),
@@ -26,20 +26,20 @@ impl InternedParts<'_> {
         }
         let growing = growth.growing(self.scenario);
         let grows = keep_growing(&growing);
-        let advice = match self.terms.advice().as_str() {
-            _ if self.usage.has(AdapterUse::History) => {
-                "; a machine is identified by its events, so no loop can be found: implement \
+        let advice = match self.terms.advice() {
+            _ if self.usage.has(AdapterUse::History) => Some(
+                "a machine is identified by its events, so no loop can be found: implement \
                  Machine::state_key, or use Invariant::converges"
-                    .to_string()
-            }
-            terms if growing.is_empty() => terms.to_string(),
-            "" => format!(
-                "; {grows}, so no state repeats: cap what grows in the model, or declare it in \
-                 Protocol::terms_in_state if nodes only compare and increment it"
+                    .to_string(),
             ),
-            terms => format!("; {grows}{terms}"),
+            on_terms if growing.is_empty() => on_terms,
+            Some(on_terms) => Some(format!("{grows}; {on_terms}")),
+            None => Some(format!(
+                "{grows}, so no state repeats: cap what grows in the model, or declare it in \
+                 Protocol::terms_in_state if nodes only compare and increment it"
+            )),
         };
-        (growing, self.advice_on_handles(run).unwrap_or(advice))
+        (growing, self.advice_on_handles(run).or(advice))
     }
 
     /// Returns advice if a node keeps taking handles of new connections. No field need show that.
@@ -52,7 +52,7 @@ impl InternedParts<'_> {
             used.is_sorted_by(|earlier, later| earlier + 1 < *later)
         })?;
         Some(format!(
-            "; {} keeps taking handles of new connections, so no state repeats, and the run may \
+            "{} keeps taking handles of new connections, so no state repeats, and the run may \
              reconnect forever: call Outbox::connection only for a connection that the node keeps",
             self.scenario.node_name(node)
         ))

@@ -78,7 +78,17 @@ impl FailingRun {
                 format!("a run {loops} forever ({cycle}){relapses}")
             }
         };
-        Violation::because(invariant, self.reason.clone()).after(Unrecovering {
+        self.failure_with(invariant, self.reason.clone(), ending)
+    }
+
+    /// Returns a failure with the lasting faults of this run.
+    pub(super) fn failure_with(
+        &self,
+        invariant: &str,
+        reason: Reason,
+        ending: String,
+    ) -> Violation {
+        Violation::because(invariant, reason).after(Unrecovering {
             cuts: self.cuts,
             loss: if self.dropped > 0 { Loss::Messages(self.dropped) } else { Loss::None },
             ending: Some(ending),

@@ -44,7 +44,8 @@
 //! - `random_loops` repeats a loop with random samples;
 //! - `losses` adds the steps that lose messages to such a run;
 //! - `sampling` replaces the search in simulation, and `clock` samples its delays;
-//! - `from_state` checks a single state under each combination of cuts.
+//! - `from_state` checks a single state under each combination of cuts, and `undecided` finds the run
+//!   that leaves one undecided.
 
 mod acyclic;
 pub(crate) mod calls;
@@ -71,6 +72,7 @@ mod tables;
 pub(crate) mod terms;
 mod ticking;
 mod timing;
+mod undecided;
 
 use crate::protocol::Links;
 use crate::protocol::adapters::usage::AdapterUse;
@@ -88,6 +90,7 @@ pub(crate) use from_state::{Undecided, sample_failure};
 pub(crate) use lasso::FailingRun;
 pub(crate) use lookahead::Batching;
 pub(crate) use origins::Origin;
+pub(crate) use undecided::{UndecidedTrace, UnfinishedRun};
 
 /// The state limit of a search that has a single origin.
 const MAX_STATES: usize = 2_000_000;
@@ -119,16 +122,6 @@ pub(crate) enum RecoveryResult {
     Undecided { origin: usize, reason: String },
     /// The search could not finish, for this reason.
     Unknown(String),
-}
-
-/// A run that the search or a sample gave up on.
-#[derive(Clone, Debug)]
-pub(crate) struct UnfinishedRun {
-    pub(crate) run: FailingRun,
-    /// Descriptions of the fields that keep growing.
-    pub(crate) growing: Vec<String>,
-    /// What may make the check conclusive, to be appended to the reason.
-    pub(crate) advice: String,
 }
 
 /// The size of a recovery search.
@@ -233,6 +226,7 @@ impl<'a> Recovery<'a> {
 
             let searched =
                 self.search_from(&[fate], origin, self.limit_for_loops(UNDECIDED_STATES));
+            let is_sampled = !matches!(searched, Ok(OriginResult::Undecided(Some(_))));
             let (run, keys) = match searched {
                 Ok(OriginResult::Undecided(Some(run))) => run,
                 _ => {
@@ -252,6 +246,7 @@ impl<'a> Recovery<'a> {
             };
             return Some(UnfinishedRun {
                 run: self.with_drops(run, origin, fate),
+                is_sampled,
                 growing,
                 advice,
             });

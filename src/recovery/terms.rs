@@ -146,29 +146,29 @@ impl TermTables {
     }
 
     /// Returns what may have kept the search from recognising a loop, to be appended to a reason.
-    pub(super) fn advice(&self) -> String {
+    pub(super) fn advice(&self) -> Option<String> {
         if let Some(reason) = &self.refuted {
-            return format!(
-                "; states with higher terms were not merged, because the protocol does more with \
+            return Some(format!(
+                "states with higher terms were not merged, because the protocol does more with \
                  terms than compare and increment them: {reason}"
-            );
+            ));
         }
         let advice = match self.zero {
             _ if self.merging == Merging::Off && self.are_in_responses => {
-                "; states with higher terms were not merged, because a key of an obligation or a \
+                "states with higher terms were not merged, because a key of an obligation or a \
                  condition of Obligations::close_if may depend on a term"
             }
             _ if self.merging == Merging::Off => {
-                "; states with higher terms were not merged, because a handler creates a term that \
+                "states with higher terms were not merged, because a handler creates a term that \
                  is not derived from a current one"
             }
             ZeroTerm::Pinned => {
-                "; a current term of 0 kept states with higher terms from being merged, because a \
+                "a current term of 0 kept states with higher terms from being merged, because a \
                  handler increments 0: where 0 means none, do not pass it to Terms::current"
             }
-            _ => "",
+            _ => return None,
         };
-        advice.to_string()
+        Some(advice.to_string())
     }
 
     /// Returns every node and message that was needed with other terms.

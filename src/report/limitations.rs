@@ -1,7 +1,6 @@
 //! Collects the facts that are printed with a verdict: the engine's own, and what the check leaves
 //! out by design.
 
-use crate::explain::liveness::render_undecided;
 use crate::explore::{Exploration, Found};
 use crate::protocol::Protocol;
 use crate::scenario::facts::{Facts, Note};
@@ -108,9 +107,7 @@ pub(crate) fn simulated_facts(
     notes.extend(pause_note(scenario, campaign, simulated));
     notes.extend(guard_note(scenario, &simulated.verdict));
 
-    facts.undecided_runs.extend(simulated.undecided.clone().map(|sample| {
-        render_undecided(scenario, sample.invariant, &sample.trace, sample.continuation)
-    }));
+    facts.undecided_runs.extend(simulated.undecided.iter().map(|it| it.to_report(scenario)));
     facts.notes.extend(notes.into_iter().map(Note::Other));
     if simulated.verdict.holds() && !campaign.twice {
         facts.notes.push(Note::DeterminismUnchecked);

@@ -24,6 +24,7 @@ use serde::{Serialize, Serializer};
 
 use crate::counterexample::findings::{finish_run, finish_search, retain_confirmed};
 use crate::counterexample::finish::{Finished, Given};
+use crate::counterexample::undecided::finish_simulated;
 use crate::counterexample::{Counterexample, FoundBy};
 use crate::explain::{Ending, RenderedTrace, describe_plan};
 use crate::explore::coverage::Coverage;
@@ -371,6 +372,7 @@ impl SimulateReport {
             Ok(())
         });
 
+        finish_simulated(simulated, given, observer);
         simulated.notes.extend(notes);
         let mut failures = failures.into_iter();
         SimulateReport {

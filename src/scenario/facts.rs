@@ -12,6 +12,8 @@ use crate::scenario::unreplayable::UnreplayableRun;
 use crate::scenario::verdict::Omission;
 use crate::util::words::pluralize;
 
+pub use crate::scenario::undecided::UndecidedRun;
+
 /// The bounds, notes and omissions of one check. Match on these rather than on a report's text.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
@@ -86,22 +88,6 @@ pub struct TailRuns {
     pub runs: u64,
     /// The number of their steps.
     pub steps: u64,
-}
-
-/// A run on which a liveness property was neither proved nor refuted. It is no counterexample: the
-/// system might recover after its last step.
-#[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
-pub struct UndecidedRun {
-    /// The name of the invariant.
-    pub invariant: &'static str,
-    /// What is still wrong at the end of the run, in the words of the predicate: "job 1 is still
-    /// Running after 30 timeouts". It does not name the invariant.
-    pub cause: String,
-    /// A description of each field that keeps growing, so that the run never repeats a state.
-    pub growing: Vec<String>,
-    /// The diagram of the run, in which repeated rounds take one row.
-    pub diagram: String,
 }
 
 /// The greatest error that a plan gives a clock, if the bound on clock skew does not allow it. Errors

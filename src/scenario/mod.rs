@@ -68,6 +68,7 @@ pub(crate) mod states;
 mod step_monitor;
 pub(crate) mod temporal;
 pub(crate) mod text;
+pub(crate) mod undecided;
 pub(crate) mod unreplayable;
 mod validate;
 pub(crate) mod verdict;

@@ -46,6 +46,7 @@ mod system;
 mod targets;
 mod ticks;
 mod trace;
+pub(crate) mod undecided;
 mod values;
 mod windows;
 

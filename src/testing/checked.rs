@@ -16,6 +16,7 @@ use crate::testing::failure::{Novelty, save_and_describe};
 use crate::testing::outcome::{Details, Outcome, Source};
 use crate::testing::pass::describe_warnings;
 use crate::testing::progress::{fail, print_captured, print_uncaptured};
+use crate::testing::undecided::save_and_draw_undecided;
 use crate::testing::warnings::describe_denial;
 use crate::testing::{CheckSize, Warning};
 
@@ -346,8 +347,8 @@ impl<P: Saved> Checked<P> {
 
     /// Returns what follows the verdict: undecided runs, notes and coverage.
     fn notes(&self) -> String {
-        let runs =
-            self.details.facts.undecided_runs.iter().map(|run| format!("\n\n{}", run.diagram));
+        let draw = |run| save_and_draw_undecided(&self.scenario.erased_saved(), run);
+        let runs = self.details.facts.undecided_runs.iter().map(|it| format!("\n\n{}", draw(it)));
         let notes = self.details.facts.notes.iter().map(|note| format!("\nnote: {note}"));
         let coverage =
             self.coverage().map(|coverage| describe_coverage(&self.scenario.erased(), coverage));

@@ -185,7 +185,7 @@ fn package_folder() -> PathBuf {
 
 /// Returns the folder for counterexamples of failed checks: `SPLITBRAIN_FOUND` if set, or else
 /// `splitbrain` in Cargo's target folder.
-fn output_folder() -> PathBuf {
+pub(super) fn output_folder() -> PathBuf {
     std::env::var_os("SPLITBRAIN_FOUND").map_or_else(folder_in_target, PathBuf::from)
 }
 

@@ -33,6 +33,7 @@ pub(crate) mod profile;
 mod progress;
 mod real_system;
 mod regression;
+mod undecided;
 mod warnings;
 pub(crate) mod watch;
 

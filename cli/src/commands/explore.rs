@@ -12,6 +12,7 @@ use splitbrain::internal::{choose_among, has_checkpoint};
 use splitbrain::report::{CounterexampleReport, ExploreReport, Note, StopReason, SystemReport};
 use splitbrain::{Omission, Verdict};
 
+use super::undecided::save_undecided;
 use super::{CheckOutput, file_name, title};
 use crate::arguments::{Explore, Invocation, SaveFlags};
 use crate::print::{self, Page};
@@ -245,7 +246,10 @@ pub(super) fn save_and_format(
     }
     let mut page = Page::new(session.colour);
     print::explore::print(&mut page, report, &saved, &session.style(model));
-    Ok(CheckOutput { page, value, code, save_error })
+    let mut output = CheckOutput { page, value, code, save_error };
+    let undecided = &report.facts().undecided_runs;
+    save_undecided(session, (model, request), undecided, save_flags, &mut output);
+    Ok(output)
 }
 
 /// Rewords what a search left out. The library's advice names functions, and this names flags.

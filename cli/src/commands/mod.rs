@@ -31,6 +31,7 @@ mod short_check;
 mod show;
 mod shrink;
 mod simulate;
+mod undecided;
 mod warnings;
 
 use serde_json::Value;

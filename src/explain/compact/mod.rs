@@ -19,6 +19,7 @@ use crate::explain::renderer::{Renderer, render_with};
 use crate::explain::stall::{COMPACT_STEPS, RenderedRun};
 use crate::protocol::StateView;
 use crate::protocol::asides::Aside;
+use crate::recovery::UndecidedTrace;
 use crate::scenario::InvariantKind;
 use crate::simulate::Rerun;
 use crate::system::SearchState;
@@ -216,6 +217,19 @@ impl CompactDiagram {
             states: states::final_states(scenario, &run.trace, &run.world, None, &[], false),
             legend: legend(scenario, &run.trace),
             ..CompactDiagram::from_trace(run.trace)
+        }
+    }
+
+    /// Creates the diagram of a run that has left an invariant undecided.
+    #[inline]
+    pub(crate) fn of_undecided(scenario: &AnyScenario, run: &UndecidedTrace) -> CompactDiagram {
+        let (mut trace, world) = run.render_with_state(scenario);
+        name_remarks(scenario, &mut trace);
+        let kind = Some(InvariantKind::Recovers);
+        CompactDiagram {
+            kind,
+            states: states::final_states(scenario, &trace, &world, kind, &[], false),
+            ..CompactDiagram::from_trace(trace)
         }
     }
 

@@ -121,7 +121,7 @@ impl Page<'_> {
         let annotated = trace.steps.iter().filter(|step| !step.asides.is_empty());
         let annotated = Vec::from_iter(annotated.map(|step| step.number));
         let kept = [violating.as_slice(), buggy.as_slice(), needless, &annotated].concat();
-        let folds = trace.folds(&kept);
+        let folds = trace.folding_undecided(trace.folds(&kept));
         self.length = total - folds.iter().map(|fold| fold.last - fold.first).sum::<usize>();
         self.lanes.up = (0..trace.nodes.len()).map(|node| !trace.down.contains(&node)).collect();
         self.remarks_after(0);
@@ -131,6 +131,7 @@ impl Page<'_> {
         for step in &trace.steps {
             self.lanes.up[step.node] = step.up;
             let rows = self.rows.len();
+            let is_fold_end = folds.peek().is_some_and(|fold| fold.last == step.number);
             if let Some(fold) = folds.next_if(|fold| fold.last == step.number) {
                 self.fold(fold);
             } else if needless.len() > 1 && needless.contains(&step.number) {
@@ -147,7 +148,10 @@ impl Page<'_> {
                     self.step(step, std::mem::replace(&mut times, 1));
                 }
             }
-            self.annotations(step);
+            // Only the fold of an undecided run may include annotated steps.
+            if folds.peek().is_none_or(|fold| step.number < fold.first) && !is_fold_end {
+                self.annotations(step);
+            }
             if self.rows.len() > rows {
                 stretch.push((self.rows.len(), step.number));
                 self.ends.push((self.rows.len(), trace.number_of(step.number)));

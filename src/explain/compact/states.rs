@@ -47,10 +47,13 @@ pub(super) fn final_states(
     observed: &[usize],
     in_conflict: bool,
 ) -> Vec<FinalState> {
-    let (Ending::Breaks { invariant, reason, .. } | Ending::Stalls { invariant, reason, .. }) =
-        &trace.ending
-    else {
-        return Vec::new();
+    let (invariant, reason) = match (&trace.ending, &trace.undecided) {
+        (
+            Ending::Breaks { invariant, reason, .. } | Ending::Stalls { invariant, reason, .. },
+            _,
+        ) => (invariant.as_str(), reason),
+        (_, Some(run)) => (run.invariant, &run.cause),
+        (Ending::RanToEnd | Ending::WentAnotherWay { .. }, None) => return Vec::new(),
     };
     let wording = Wording::Described { violated: Some(invariant) };
     let stalls = matches!(trace.ending, Ending::Stalls { .. });

@@ -74,8 +74,8 @@ pub(crate) enum Cause {
     Panic { source: PanicSource, site: Option<Site> },
     /// The predicate of `converges` still returns an error after this time, given in words.
     Unconverged(String),
-    /// The run of `converges` has reached its limit on steps. This only ends a search, which then
-    /// reports an omission.
+    /// A run after faults stop has reached its limit. For `converges` this ends a search, which then
+    /// reports an omission. For `recovers` it marks a file that claims no violation.
     Undecided,
     /// A handler has given two results for the same arguments.
     Nondeterminism,
@@ -205,6 +205,11 @@ impl Reason {
     /// Returns whether a handler has panicked, or a run was cut off, before the deadline.
     pub(crate) fn is_before_deadline(&self) -> bool {
         !matches!(*self.cause, Cause::Unconverged(_))
+    }
+
+    /// Returns the same text for a run that was cut off, and so is no violation.
+    pub(crate) fn undecided(self) -> Reason {
+        Reason::new(Cause::Undecided, self.text)
     }
 
     /// Appends a remark of the engine.
@@ -371,7 +376,7 @@ impl Violation {
         self.unrecovering().map(|run| run.cuts).unwrap_or_default()
     }
 
-    /// Returns whether this is no violation, but a run of `converges` that was cut off.
+    /// Returns whether this is no violation, but a run after faults stop that was cut off.
     pub(crate) fn is_undecided(&self) -> bool {
         self.details.cause == Cause::Undecided
     }

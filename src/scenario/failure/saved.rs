@@ -34,6 +34,7 @@ enum SavedCause {
     Nondeterminism,
     TwoViews,
     Fairness,
+    Undecided,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
@@ -105,7 +106,8 @@ impl Details {
     #[inline]
     pub(crate) fn to_saved(&self) -> (SavedFailure, SavedNeeds) {
         let cause = match self.cause.clone() {
-            Cause::Predicate | Cause::Undecided => None,
+            Cause::Predicate => None,
+            Cause::Undecided => Some(SavedCause::Undecided),
             Cause::Signed(hash) => Some(SavedCause::Signature(Hex(hash))),
             Cause::Panic { source, .. } => Some(SavedCause::Panic(source)),
             Cause::Unconverged(time) => Some(SavedCause::Unconverged(time)),
@@ -163,6 +165,7 @@ impl Details {
             Some(SavedCause::Nondeterminism) => Cause::Nondeterminism,
             Some(SavedCause::TwoViews) => Cause::TwoViews,
             Some(SavedCause::Fairness) => Cause::Fairness,
+            Some(SavedCause::Undecided) => Cause::Undecided,
         };
         let context = match failure.recovery {
             Some(SavedRecovery { ending, cuts, lost, could_recover }) => {

@@ -38,6 +38,7 @@ use splitbrain_invariants::interrupt::Interrupt;
 
 use crate::observer::{Observer, grace_for};
 use crate::protocol::{Protocol, Span, Step};
+use crate::recovery::UndecidedTrace;
 use crate::scenario::audit::KnownViolation;
 use crate::scenario::facts::{Note, ProgramCounts, TailRuns};
 use crate::scenario::unreplayable::UnreplayableRun;
@@ -61,7 +62,7 @@ use crate::simulate::run::PreparedScenario;
 use crate::simulate::run::convergence_check::unconverged;
 use crate::simulate::run::measures::Measures;
 use crate::simulate::run::outcome::{Outcome, Tally};
-use crate::simulate::run::recovery_check::{RecoveryCheck, UndecidedSample};
+use crate::simulate::run::recovery_check::RecoveryCheck;
 use crate::system::CheckedBy;
 use crate::system::untested::{checked_monitors, missed_by_livelock, qualify};
 use crate::system::untyped::numbered_cluster::RecordLevel;
@@ -199,7 +200,7 @@ pub struct Simulation<P: Protocol = AnyProtocol> {
     /// The values that `untested` describes.
     pub(crate) notes: Vec<Note>,
     /// The first run that left recovery undecided.
-    pub(crate) undecided: Option<UndecidedSample>,
+    pub(crate) undecided: Option<UndecidedTrace>,
     /// The runs that ended at a known violation. No other field counts them as failed.
     pub(crate) known: Vec<KnownRun>,
     /// The first failure that did not replay.
@@ -315,7 +316,7 @@ pub(crate) fn simulate(
     simulation.qualify(&runner, &interrupt);
     announcement.correct(&simulation, observer);
     if let Some(entry) = undecided.filter(|_| simulation.failure.is_none()) {
-        simulation.set_undecided(runner.record_undecided(&entry, &interrupt));
+        simulation.undecided = runner.record_undecided(&entry, &interrupt);
     }
     if let Some(note) = abandoned.map(|round| round.describe()) {
         simulation.untested.insert(0, note.clone());
@@ -346,18 +347,6 @@ impl Simulation {
         fitted.merge(&other.fitted);
         let kept = self.notes.iter().filter(|note| !replaced.contains(note));
         kept.cloned().chain(fitted.notes(scenario)).collect()
-    }
-
-    /// Adds the first run that left recovery undecided, and its advice.
-    fn set_undecided(&mut self, sample: Option<UndecidedSample>) {
-        let is_recovery = |omission: &&mut Omission| matches!(omission, Omission::Recovery { .. });
-        // That of the progress goal comes first.
-        let last = self.evidence.omitted.iter_mut().rfind(is_recovery);
-        if let (Some(Omission::Recovery { why, .. }), Some(sample)) = (last, &sample) {
-            why.push_str(&sample.continuation.advice);
-        }
-        self.undecided = sample;
-        self.verdict = self.evidence.verdict();
     }
 }
 
@@ -542,8 +531,7 @@ impl CampaignTotals {
             let invariant =
                 recovers.map(|invariant| invariant.name).collect::<Vec<_>>().join("` or `");
             let mut why = format!(
-                "after {}, a sampled schedule had not recovered at its limit (RecoveryConfig::timeouts for \
-                 each node)",
+                "{} had not recovered at the limit (RecoveryConfig::timeouts for each node)",
                 pluralize(results.recovery_undecided, "run")
             );
             if scenario.invariants.iter().any(|invariant| invariant.is_stability()) {

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use splitbrain_invariants::interrupt::Interrupt;
 
 use crate::observer::Progress;
+use crate::recovery::UndecidedTrace;
 use crate::scenario::Violation;
 use crate::scenario::facts::TailRuns;
 use crate::simulate::campaign::entry::Entry;
@@ -19,7 +20,6 @@ use crate::simulate::campaign::{Campaign, Simulation, Until};
 use crate::simulate::plan::fitted::FittedStrategies;
 use crate::simulate::plan::time_scale::Fit;
 use crate::simulate::run::allowance::Allowance;
-use crate::simulate::run::recovery_check::UndecidedSample;
 use crate::simulate::{PacedRuns, PlanStrategy, RunId, RunKey, Sampler};
 use crate::system::untyped::{AnyScenario, TimerUse};
 
@@ -136,7 +136,7 @@ pub(crate) struct OpenCampaign {
     known: Vec<KnownRun>,
     /// The first run that left recovery undecided, and its steps once they are recorded.
     undecided: Option<Entry>,
-    undecided_sample: Option<Option<UndecidedSample>>,
+    undecided_sample: Option<Option<UndecidedTrace>>,
 }
 
 impl OpenCampaign {
@@ -205,7 +205,7 @@ impl OpenCampaign {
         simulation.sequel = Sequel::of(&self.source.campaign, Sampler::Both).map(Box::new);
         if let Some(entry) = self.undecided.as_ref().filter(|_| simulation.failure.is_none()) {
             let record = || runner.record_undecided(entry, interrupt);
-            simulation.set_undecided(self.undecided_sample.get_or_insert_with(record).clone());
+            simulation.undecided.clone_from(self.undecided_sample.get_or_insert_with(record));
         }
         (campaign, simulation)
     }

@@ -5,6 +5,7 @@ use std::sync::{Arc, OnceLock};
 use splitbrain_invariants::interrupt::{Interrupt, abandon};
 
 use crate::protocol::Span;
+use crate::recovery::UndecidedTrace;
 use crate::scenario::Violation;
 use crate::scenario::audit::KnownViolation;
 use crate::scenario::facts::TailRuns;
@@ -25,7 +26,7 @@ use crate::simulate::plan::time_scale::Fit;
 use crate::simulate::run::PreparedScenario;
 use crate::simulate::run::allowance::Allowance;
 use crate::simulate::run::outcome::{Outcome, RunResult};
-use crate::simulate::run::recovery_check::{UndecidedSample, checks_liveness};
+use crate::simulate::run::recovery_check::checks_liveness;
 use crate::system::Replay;
 use crate::system::Unaccepted;
 use crate::system::replay::{prefix, replay};
@@ -159,7 +160,7 @@ impl<'a> Runner<'a> {
         &self,
         entry: &Entry,
         interrupt: &Interrupt,
-    ) -> Option<UndecidedSample> {
+    ) -> Option<UndecidedTrace> {
         let only = self.campaign.only.as_deref();
         interrupt.run(|| self.prepared.record_undecided(&entry.plan, entry.key(), only)).ok()?
     }

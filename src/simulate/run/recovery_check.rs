@@ -1,10 +1,8 @@
 //! Decides when a run checks liveness, and checks its `recovers` invariants.
 
-use std::panic::{RefUnwindSafe, UnwindSafe};
-
 use crate::protocol::cuts::Cuts;
 use crate::protocol::{Links, NodeId};
-use crate::recovery::{Origin, Recovery, SHORTENING_STATES, UnfinishedRun, sample_failure};
+use crate::recovery::{Origin, Recovery, SHORTENING_STATES, UndecidedTrace, sample_failure};
 use crate::scenario::lasting::LastingCrashes;
 use crate::scenario::{InvariantKind, Violation};
 use crate::simulate::plan::permanent_cuts;
@@ -104,19 +102,6 @@ fn state_limit(prepared: &PreparedScenario<'_>, traits: RunTraits) -> usize {
     if traits.is_timed && prepared.allowance.is_none() { SHORTENING_STATES } else { 2_000 }
 }
 
-/// A simulated run that left an invariant undecided.
-#[derive(Clone, Debug)]
-pub(crate) struct UndecidedSample {
-    pub(crate) invariant: &'static str,
-    /// The steps until faults stop.
-    pub(crate) trace: Vec<AnyStep>,
-    pub(crate) continuation: UnfinishedRun,
-}
-
-// `Simulation` has these traits if the protocol's types do. Erasing the types of the steps hides that.
-impl UnwindSafe for UndecidedSample {}
-impl RefUnwindSafe for UndecidedSample {}
-
 impl PreparedScenario<'_> {
     /// Repeats a run up to its first undecided check of recovery.
     pub(in crate::simulate) fn record_undecided(
@@ -124,7 +109,7 @@ impl PreparedScenario<'_> {
         plan: &Plan,
         key: RunKey,
         only: Option<&str>,
-    ) -> Option<UndecidedSample> {
+    ) -> Option<UndecidedTrace> {
         let mut cluster = self.clusters.create(key.streams(), only, RecordLevel::All, None);
         let mut run = Run::new(self, &mut *cluster, plan, key, only);
         run.checks.ends_if_undecided = true;
@@ -144,7 +129,14 @@ impl PreparedScenario<'_> {
                 Recovery::new(&case, invariant, cuts).undecided_run(Origin::State(&state))
             })
         })?;
-        Some(UndecidedSample { invariant: invariant.name, trace, continuation })
+        let simulated = Some(key.streams());
+        Some(UndecidedTrace {
+            invariant: invariant.name,
+            steps: trace,
+            continuation,
+            simulated,
+            file: None,
+        })
     }
 }
 

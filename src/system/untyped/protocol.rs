@@ -168,6 +168,10 @@ impl AnyProtocol {
         self.0.codec().is_some()
     }
 
+    pub(crate) fn can_be_saved(&self) -> bool {
+        self.0.codec().is_some()
+    }
+
     /// Returns the serializer of its values.
     ///
     /// # Panics
