@@ -14,6 +14,7 @@ use splitbrain::shrink::Effort;
 use splitbrain::simulate::{Campaign, PacedRuns, Plans, Preset, RunId, Sampler, Until};
 use splitbrain_summary::RunCounts;
 
+use super::undecided::save_undecided;
 use super::check::warnings::WarningList;
 use super::{CheckOutput, file_name, shards, short_check, warnings};
 use crate::announced::AnnouncedPlan;
@@ -452,7 +453,9 @@ pub(super) fn save_and_format(
     for (index, path) in others.iter().enumerate() {
         value["other_failures"][index]["saved"] = json!(path);
     }
-    Ok(CheckOutput { page, value, code, save_error })
+    let mut output = CheckOutput { page, value, code, save_error };
+    save_undecided(session, (model, request), &facts.undecided_runs, save_flags, &mut output);
+    Ok(output)
 }
 
 /// Saves the fault plan of each failure of programs beside its counterexample.

@@ -12,7 +12,7 @@ use crate::simulate::run::{PreparedScenario, Run};
 use crate::simulate::{Plan, RunKey};
 use crate::system::SearchState;
 use crate::system::untyped::numbered_cluster::{LastChange, RecordLevel};
-use crate::system::untyped::{AnyInvariant, AnyScenario, AnyStep};
+use crate::system::untyped::{AnyInvariant, AnyScenario};
 use crate::util::random::{Purpose, below, stream};
 
 /// How many combinations of cuts a run tries, besides the one without any.
