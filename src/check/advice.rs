@@ -60,10 +60,9 @@ impl CheckState {
             return;
         }
 
-        if let Some(probe) = climb.chosen().next() {
+        if let Some(probe) = climb.suggested() {
             facts.suggested_bounds = climb.added(probe).calls;
-            let missing_faults = climb.space.missing_faults(&probe.counts);
-            facts.notes.push(Note::Advice(suggest(&facts.suggested_bounds, &missing_faults)));
+            facts.notes.push(Note::Advice(climb.advice(probe, &self.scenario.invariants)));
         } else if observer.reached_limit().is_none() {
             self.advise_splitting(facts, observer);
         }
@@ -121,16 +120,6 @@ impl CheckState {
         let intro = "the invariants are proved within narrower bounds, which the check chose:";
         (!sets.is_empty()).then(|| format!("{intro}{sets}"))
     }
-}
-
-/// Returns the advice to add these builder `calls` to a copy of the scenario.
-fn suggest(calls: &[String], missing_faults: &[&str]) -> String {
-    let missing = String::from_iter(missing_faults.iter().map(|kind| format!(" and no {kind}")));
-    format!(
-        "a copy of the scenario with these bounds can be searched to the end. Keep this one too, \
-         because the check of the copy has few simulated runs{missing}:\n    {}",
-        calls.join("\n    ")
-    )
 }
 
 /// Names a search whose `bounds` are not the user's.

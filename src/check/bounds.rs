@@ -8,12 +8,17 @@ use crate::report::Assumption;
 use crate::scenario::{Bound, Faults, TimerBound, TimerRule, Timers};
 use crate::system::untyped::{AnyAct, AnyScenario, AnyTimerRule};
 use crate::util::function_id::{FunctionId, UserFn};
+use crate::util::lists::distinct;
+use crate::util::words::to_strings;
 
 /// A count for each [`Kind`].
 pub(super) type Counts = Vec<u16>;
 
 /// The count that adds no bound.
 pub(super) const ANY: u16 = Faults::ANY;
+
+/// The name of the bound on forgeries.
+pub(super) const FORGERIES: &str = "lies";
 
 /// The steps of a depth bound, for each unit of its count. Most bugs need more than ten.
 const DEPTH_UNIT: u32 = 12;
@@ -112,6 +117,68 @@ impl BoundSpace {
         missing.filter_map(name).collect()
     }
 
+    /// Returns the timers that never fire with these counts, although one was set in the search that
+    /// these bounds have `cut`. Those that cause growth, as retries do, come first.
+    fn silent_timers(&self, counts: &Counts, cut: &BTreeSet<Bound>) -> Vec<usize> {
+        let is_silent = |kind: &usize| {
+            self.is_timeout(*kind) && counts[*kind] == 0 && cut.contains(&self.rule(*kind))
+        };
+        distinct(self.growing.iter().copied().chain(0..counts.len()).filter(is_silent))
+    }
+
+    fn is_timeout(&self, kind: usize) -> bool {
+        matches!(&self.kinds[kind], Kind::Timers(driver) if *driver != Driver::Forgeries)
+    }
+
+    fn has_timeout(&self, counts: &Counts) -> bool {
+        (0..counts.len()).any(|kind| self.is_timeout(kind) && counts[kind] > 0)
+    }
+
+    /// Raises the counts until they allow a crash and a timeout, as far as the scenario has those.
+    pub(super) fn with_crash_and_timeout(&self, counts: &Counts, cut: &BTreeSet<Bound>) -> Counts {
+        let mut raised = counts.clone();
+        if let Some(crashes) = self.kinds.iter().position(|kind| *kind == Kind::Crashes) {
+            raised[crashes] = counts[crashes].max(self.max(crashes).min(1));
+        }
+        if !self.has_timeout(counts)
+            && let Some(&timer) = self.silent_timers(counts, cut).first()
+        {
+            raised[timer] = 1;
+        }
+        raised
+    }
+
+    /// Allows one more kind of timeout or else of fault, unless the counts leave none out.
+    pub(super) fn with_one_more(&self, counts: &Counts, cut: &BTreeSet<Bound>) -> Option<Counts> {
+        let faults = (0..counts.len()).filter(|kind| counts[*kind] == 0);
+        let faults = faults.filter(|kind| self.can_raise(counts, *kind, cut));
+        let kind = self.silent_timers(counts, cut).into_iter().chain(faults).next()?;
+
+        let mut raised = counts.clone();
+        raised[kind] = 1;
+        Some(raised)
+    }
+
+    /// Names what the scenario has, and these counts leave out: `no crashes and no Resend timeouts`.
+    pub(super) fn left_out(&self, counts: &Counts, cut: &BTreeSet<Bound>) -> Option<String> {
+        let mut parts = to_strings(&self.missing_faults(counts));
+        let silent = self.silent_timers(counts, cut);
+        if !silent.is_empty() && !self.has_timeout(counts) {
+            parts.push("timeouts or retries".to_string());
+        } else {
+            parts.extend(silent.into_iter().filter_map(|kind| match &self.kinds[kind] {
+                Kind::Timers(driver) => Some(self.timer_rule(driver, 0).name),
+                _ => None,
+            }));
+        }
+
+        let (last, others) = parts.split_last()?;
+        Some(match others {
+            [] => format!("no {last}"),
+            _ => format!("no {} and no {last}", others.join(", no ")),
+        })
+    }
+
     pub(super) fn bounded(&self, counts: &Counts) -> AnyScenario {
         let mut scenario = self.scenario.clone();
         for (kind, &count) in self.kinds.iter().zip(counts) {
@@ -143,7 +210,7 @@ impl BoundSpace {
     fn timer_rule(&self, driver: &Driver, count: u16) -> AnyTimerRule {
         let name = match driver {
             Driver::Timer(variant) => format!("{variant} timeouts"),
-            Driver::Forgeries => "lies".to_string(),
+            Driver::Forgeries => FORGERIES.to_string(),
             _ => "timeouts".to_string(),
         };
         let (driver, scenario) = (driver.clone(), self.scenario.clone());

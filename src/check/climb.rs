@@ -12,13 +12,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::check::CheckRequest;
-use crate::check::bounds::{ANY, BoundSpace, Counts, Kind};
+use crate::check::bounds::{ANY, BoundSpace, Counts, FORGERIES, Kind};
 use crate::check::jobs::Basis;
 use crate::check::search::{Search, is_stop};
 use crate::explore::Exploration;
 use crate::observer::{LimitReached, Observer};
 use crate::report::Assumption;
 use crate::scenario::verdict::Omission;
+use crate::scenario::{Faults, TimerBound};
 use crate::util::words::to_strings;
 
 /// The counts that are tried.
@@ -51,6 +52,11 @@ impl Probe {
         self.search.has_ended && !self.result().evidence.omitted.iter().any(is_stop)
     }
 
+    /// Returns whether the search has ended with an answer, and has reached every goal.
+    pub(super) fn is_pass(&self) -> bool {
+        self.has_ended() && !self.is_undecided() && self.result().evidence.unreached.is_empty()
+    }
+
     /// Returns whether the search has ended without an answer, for a reason other than its faults.
     fn is_undecided(&self) -> bool {
         let is_open = |omission: &Omission| !matches!(omission, Omission::FaultNotInjected(_));
@@ -71,7 +77,11 @@ pub(super) struct Climb {
     probes: Vec<Probe>,
     /// The chosen sets of bounds, as indices of `probes`. The broad one comes first.
     chosen: Vec<usize>,
-    /// The work of all its searches.
+    /// The cheapest counts that reach every goal, until a suggestion has been based on them.
+    pub(super) floor: Option<Counts>,
+    /// The search of safety alone that [`Climb::add_suggestion`] has added.
+    pub(super) of_safety: Option<Probe>,
+    /// The work of all its other searches.
     pub(super) work: u64,
 }
 
@@ -84,7 +94,14 @@ impl Climb {
         observer: &mut dyn Observer,
     ) -> Climb {
         let request = CheckRequest { engine: None, reduce: true, ..request.clone() };
-        let climb = Climb { space, probes: Vec::new(), chosen: Vec::new(), work: 0 };
+        let climb = Climb {
+            space,
+            probes: Vec::new(),
+            chosen: Vec::new(),
+            floor: None,
+            of_safety: None,
+            work: 0,
+        };
         let growth = BTreeMap::new();
         let mut ascent = Ascent { climb, request, observer, budget, growth };
         let sets = ascent.choose().unwrap_or_default();
@@ -100,7 +117,8 @@ impl Climb {
     }
 
     pub(super) fn violation(&self) -> Option<&Probe> {
-        self.probes.last().filter(|probe| probe.search.violation().is_some())
+        let last = self.of_safety.as_ref().or(self.probes.last());
+        last.filter(|probe| probe.search.violation().is_some())
     }
 
     pub(super) fn undecided(&self) -> Option<&Probe> {
@@ -120,8 +138,22 @@ impl Climb {
         self.probes.iter().map(|probe| &probe.search)
     }
 
+    /// Returns the search within these bounds, if there has been one.
+    pub(super) fn tried(&self, counts: &Counts) -> Option<&Probe> {
+        self.probes.iter().find(|probe| probe.counts == *counts)
+    }
+
+    /// Describes the added bounds of a search. What they leave out altogether comes first.
     pub(super) fn describe(&self, probe: &Probe) -> String {
-        to_strings(&self.added(probe).bounds).join("; ")
+        let mut bounds = self.added(probe).bounds;
+        bounds.retain(|bound| match bound {
+            Assumption::Timer { name, bound: TimerBound::Times(0), .. } => name == FORGERIES,
+            Assumption::Faults { budget: Faults::NONE, .. } => false,
+            Assumption::AtMost { max: 0, .. } => false,
+            _ => true,
+        });
+        let left_out = self.space.left_out(&probe.counts, &probe.result().cut);
+        Vec::from_iter(left_out.into_iter().chain(to_strings(&bounds))).join("; ")
     }
 
     /// Returns the bounds of a search that are not the scenario's own.
@@ -150,6 +182,7 @@ impl Ascent<'_> {
     /// Returns the broad and the deep sets of bounds, or `None` if there is no floor.
     fn choose(&mut self) -> Option<Vec<Counts>> {
         let floor = self.floor()?;
+        self.climb.floor = Some(floor.clone());
         let all = Vec::from_iter(0..floor.len());
         let (needed, unused): (Vec<_>, Vec<_>) =
             self.raisable(&floor).iter().rev().partition(|kind| floor[**kind] > 0);
@@ -299,7 +332,7 @@ impl Ascent<'_> {
     }
 
     fn probe(&self, counts: &Counts) -> &Probe {
-        &self.climb.probes[self.position(counts).expect("bounds that were tried")]
+        self.climb.tried(counts).expect("bounds that were tried")
     }
 
     fn result(&self, counts: &Counts) -> &Exploration {

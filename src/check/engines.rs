@@ -17,6 +17,9 @@ use crate::check::{CheckError, CheckRequest};
 use crate::observer::Observer;
 use crate::system::untyped::AnyScenario;
 
+/// The budget of the climb is divided by this for the searches that only improve its suggestion.
+const SUGGESTION_DIVISOR: u64 = 3;
+
 /// A check in progress.
 pub(super) struct Check {
     state: CheckState,
@@ -209,6 +212,19 @@ impl Check {
         ));
     }
 
+    /// Looks for better bounds to suggest than those of the climb, if the report will have advice.
+    fn add_suggestion(&mut self, observer: &mut dyn Observer) {
+        let has_advice = self.state.request.improves_advice
+            && self.state.request.only.is_none()
+            && self.state.main.is_too_large()
+            && !self.state.is_violated()
+            && !self.state.sampling.iter().any(Sampling::has_undecided_run);
+        if has_advice && let Some(climb) = &mut self.state.climb {
+            let work = self.state.schedule.budget.climb / SUGGESTION_DIVISOR;
+            climb.add_suggestion(&self.state.request, work, observer);
+        }
+    }
+
     /// Finds what grows in the scenario, unless that is known or its steps are too costly.
     fn ensure_diagnosis(&mut self, observer: &dyn Observer) {
         if self.state.diagnosis.is_none() && self.state.costs().has_cheap_states {
@@ -247,6 +263,7 @@ impl Check {
     fn conclude_all_engines(&mut self, observer: &mut dyn Observer) -> Conclusion {
         self.state.main.stop();
         self.choose_bounds(observer);
+        self.add_suggestion(observer);
         self.state.combined_finding(observer)
     }
 
@@ -257,6 +274,7 @@ impl Check {
         }
 
         self.choose_bounds(observer);
+        self.add_suggestion(observer);
         if let Some(violation) = self.state.searched_violation() {
             return violation;
         }

@@ -21,6 +21,8 @@ pub struct CheckRequest {
     pub(super) only: Option<String>,
     /// The number of states at which a declared search gives up, whatever the budget.
     pub(super) states: Option<usize>,
+    /// Whether to add searches that only improve the suggested bounds.
+    pub(super) improves_advice: bool,
     /// The budget, as a multiple of the default.
     pub budget: f64,
     /// The number of threads. A test replaces 0 with all cores.
@@ -54,6 +56,7 @@ impl Default for CheckRequest {
             engine: None,
             only: None,
             states: None,
+            improves_advice: true,
             budget: 1.0,
             threads: 0,
             memory: None,

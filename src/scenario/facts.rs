@@ -50,7 +50,7 @@ pub struct Facts {
     /// The bounds of the search that the counterexample of `check` exceeds. A simulation found it.
     pub exceeded_bounds: Vec<Assumption>,
     /// The calls to add to a copy of a scenario whose search did not end in `check`. A search with
-    /// them did end.
+    /// them did end. If the advice among the notes says so, that was a search of safety alone.
     pub suggested_bounds: Vec<String>,
     /// Each set of narrower bounds that `check` chose, and within which a search ended without a
     /// violation. The scenario's own bounds apply too.

@@ -14,8 +14,8 @@ use splitbrain::shrink::Effort;
 use splitbrain::simulate::{Campaign, PacedRuns, Plans, Preset, RunId, Sampler, Until};
 use splitbrain_summary::RunCounts;
 
-use super::undecided::save_undecided;
 use super::check::warnings::WarningList;
+use super::undecided::save_undecided;
 use super::{CheckOutput, file_name, shards, short_check, warnings};
 use crate::announced::AnnouncedPlan;
 use crate::arguments::{CampaignFlags, Invocation, SaveFlags, Simulate, SimulationFlags};

@@ -87,6 +87,7 @@ impl<'a> CaseCheck<'a> {
 
         request.warnings.short_checks &= case.scope == Scope::Declared;
         request.warnings.knockouts = false;
+        request.improves_advice = false;
         if case.scope >= Scope::Trace {
             (request.budget, runs) = (request.budget / peers as f64, 0);
             (request.engine, request.runs, request.repeats) = (None, None, None);

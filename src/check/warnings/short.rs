@@ -168,6 +168,7 @@ impl ShortCheck<'_> {
             simulates,
             seed,
             repeats,
+            improves_advice: false,
             ..CheckRequest::default()
         }
     }
