@@ -32,7 +32,7 @@ pub(crate) mod packed;
 pub(crate) mod paused;
 mod peers;
 pub(crate) mod proof;
-mod reach;
+pub(crate) mod reach;
 mod recovery;
 mod reduction;
 pub mod reference;

@@ -62,7 +62,8 @@ impl ExploreOptions {
         self
     }
 
-    /// Continues after a violation, to find one of every invariant that has one.
+    /// Continues after a violation, to find one of every invariant that has one. A failed test names
+    /// them all, and [`assert_violates`](crate::testing::Checked::assert_violates) accepts each.
     pub fn all_invariants(mut self) -> Self {
         self.limits.all_invariants = true;
         self

@@ -22,15 +22,8 @@ pub(super) fn reach(
     goal: &str,
     search: &mut dyn FnMut(AnyScenario) -> Result<Exploration, String>,
 ) -> Result<Vec<AnyStep>, String> {
-    let Some(goal) = scenario.goals.iter().find(|one| one.name == goal) else {
-        let names: Vec<&str> = scenario.goals.iter().map(|one| one.name).collect();
-        return Err(format!("it has no goal `{goal}`; {}", choose_among(&names, goal)));
-    };
-    let mut derived = AnyScenario { goals: Vec::new(), ..scenario.clone() };
-    derived.retain_invariants(|_| false);
-    derived.invariants.push(unreached_invariant(&scenario.protocol, goal));
-    // The progress goal may be the same goal.
-    derived.simulation.progress = None;
+    let derived = with_goal_as_invariant(scenario, goal)?;
+    let goal = find_goal(scenario, goal)?;
     if let Some((_, prefix)) = &derived.prefix
         && let Replay::Breaks { steps, violation } = replay(&derived, prefix, Some(goal.name))
         && violation.reason == goal.sentence
@@ -42,6 +35,29 @@ pub(super) fn reach(
     run.filter(|found| found.reason == goal.sentence)
         .map(|found| with_early_crash(&derived, goal, found.trace))
         .ok_or_else(|| format!("it was not reached ({})", explored.verdict))
+}
+
+/// Returns the scenario whose only property is that `goal` is not reached.
+///
+/// # Errors
+/// It has no such goal.
+pub(crate) fn with_goal_as_invariant(
+    scenario: &AnyScenario,
+    goal: &str,
+) -> Result<AnyScenario, String> {
+    let mut derived = AnyScenario { goals: Vec::new(), ..scenario.clone() };
+    derived.retain_invariants(|_| false);
+    derived.invariants.push(unreached_invariant(&scenario.protocol, find_goal(scenario, goal)?));
+    // The progress goal may be the same goal.
+    derived.simulation.progress = None;
+    Ok(derived)
+}
+
+fn find_goal<'s>(scenario: &'s AnyScenario, name: &str) -> Result<&'s Goal<AnyProtocol>, String> {
+    scenario.goals.iter().find(|goal| goal.name == name).ok_or_else(|| {
+        let names = Vec::from_iter(scenario.goals.iter().map(|goal| goal.name));
+        format!("it has no goal `{name}`; {}", choose_among(&names, name))
+    })
 }
 
 /// Moves a final crash as far back as possible. A goal such as "a node is down and suspected" holds

@@ -12,7 +12,8 @@ use crate::scenario::verdict::Verdict;
 use crate::system::untyped::{AnyProtocol, AnyScenario};
 use crate::testing::coverage::describe_coverage;
 use crate::testing::engines::run_simulation;
-use crate::testing::failure::{Novelty, save_and_describe};
+use crate::testing::failure::{Novelty, save_and_describe, save_and_mention};
+use crate::testing::goal_trace::trace_to_goal;
 use crate::testing::outcome::{Details, Outcome, Source};
 use crate::testing::pass::describe_warnings;
 use crate::testing::progress::{fail, print_captured, print_uncaptured};
@@ -80,6 +81,8 @@ pub struct Checked<P: Protocol = AnyProtocol> {
     /// The first violation after shrinking, and the scenario in which it replays. That scenario may
     /// have fewer nodes.
     pub counterexample: Option<(Scenario<P>, Counterexample<P>)>,
+    /// The violations of other invariants, if a search has looked for all.
+    others: Vec<(Scenario<P>, Counterexample<P>)>,
     scenario: Scenario<P>,
     details: Details,
     source: Source,
@@ -106,6 +109,7 @@ impl<P: Protocol> Checked<P> {
             verdict: finding.verdict,
             covered,
             counterexample: finding.counterexample.map(typed),
+            others: finding.others.into_iter().map(typed).collect(),
             scenario: original.clone(),
             details: finding.details,
             source,
@@ -176,6 +180,9 @@ impl<P: Saved> Checked<P> {
 
     /// Asserts that the invariant called `invariant` is violated, and returns the counterexample.
     ///
+    /// After a search for [all invariants](crate::explore::ExploreOptions::all_invariants), it accepts
+    /// each one that is violated.
+    ///
     /// If a tail run or a paced run ended a simulation by violating another invariant, the
     /// simulation is repeated without that kind of run.
     ///
@@ -195,7 +202,8 @@ impl<P: Saved> Checked<P> {
                 self.notes()
             ));
         };
-        if file.invariant == invariant {
+        let mut files = [file].into_iter().chain(self.others.iter().map(|(_, file)| file));
+        if let Some(file) = files.find(|file| file.invariant == invariant) {
             return file;
         }
         if let Some(preempted) = self.preempted_counterexample(invariant) {
@@ -238,6 +246,24 @@ impl<P: Saved> Checked<P> {
     pub fn render(&self) -> Option<RenderedTrace> {
         let (scenario, file) = self.counterexample.as_ref()?;
         Some(file.render(scenario))
+    }
+
+    /// Returns a trace that reaches the goal called `goal`. Print it with
+    /// [`to_text`](RenderedTrace::to_text).
+    ///
+    /// This searches again, and gives a shortest trace. For a goal that is beyond that search, it
+    /// simulates and shrinks. Returns `None` if neither reaches the goal.
+    ///
+    /// # Panics
+    /// If the scenario has no such goal.
+    #[doc(alias("witness", "discovery"))]
+    #[track_caller]
+    pub fn trace_to(&self, goal: &str) -> Option<RenderedTrace> {
+        let limits = (self.covered.states, self.details.time_limit);
+        match trace_to_goal(&self.scenario.erased_saved(), goal, limits) {
+            Ok(trace) => trace,
+            Err(why) => panic!("the scenario `{}`: {why}", self.scenario.name),
+        }
     }
 
     /// Returns the compact diagram of the counterexample, which a failed assertion prints.
@@ -342,7 +368,12 @@ impl<P: Saved> Checked<P> {
     /// Saves a counterexample that the check has found, and returns its failure message.
     fn save_failure(&self, scenario: &Scenario<P>, file: &Counterexample<P>) -> String {
         let time = self.details.time_limit;
-        save_and_describe(&scenario.erased_saved(), &file.untyped(), Novelty::New, time)
+        let mut text =
+            save_and_describe(&scenario.erased_saved(), &file.untyped(), Novelty::New, time);
+        for (scenario, file) in &self.others {
+            text += &save_and_mention(&scenario.erased_saved(), &file.untyped());
+        }
+        text
     }
 
     /// Returns what follows the verdict: undecided runs, notes and coverage.

@@ -124,7 +124,12 @@ fn run_exploration(
 
     let only = options.limits.only.as_deref();
     let given = Given::new(scenario);
-    let finding = from_exploration(scenario, &mut explored, given, only, &mut observer);
+    let mut finding = from_exploration(scenario, &mut explored, given, only, &mut observer);
+    if options.limits.all_invariants && !explored.found.is_empty() {
+        explored.found.remove(0);
+        let others = finish_search(&mut explored, scenario, given, usize::MAX, &mut observer);
+        finding.others = others.into_iter().map(|it| (it.scenario, it.file)).collect();
+    }
     Ok(Outcome {
         finding,
         covered: CheckSize::default().with_search(&explored),
@@ -172,7 +177,7 @@ pub(super) fn from_exploration(
     let time_limit = observer.time_limit;
     let details =
         Details { verdict_except_known: verdict.clone(), headline, facts, caveats, time_limit };
-    FinishedFinding { verdict, counterexample, details }
+    FinishedFinding { verdict, counterexample, others: Vec::new(), details }
 }
 
 pub(super) fn run_simulation(
@@ -284,7 +289,7 @@ pub(super) fn from_simulation(
 
     let time_limit = observer.time_limit;
     let details = Details { verdict_except_known, headline, facts, caveats, time_limit };
-    FinishedFinding { verdict, counterexample, details }
+    FinishedFinding { verdict, counterexample, others: Vec::new(), details }
 }
 
 /// If an added run has ended a simulation, returns the options that leave out its kind of run.

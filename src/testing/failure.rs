@@ -69,6 +69,20 @@ pub(super) fn save_and_describe(
     }))
 }
 
+/// Saves the counterexample of a further invariant, and returns its lines of a failure message.
+#[inline]
+pub(super) fn save_and_mention(scenario: &AnyScenario, file: &Counterexample) -> String {
+    let saved = match save(file) {
+        Ok(path) => format!("saved as {}", path.display()),
+        Err(error) => format!("not saved: {error}"),
+    };
+    let (steps, reason) = (pluralize(file.steps_taken(), "step"), file.describe(scenario));
+    printable(&format!(
+        "\n`{}` is also violated, after {steps}: {reason}\n{saved}\n",
+        file.invariant
+    ))
+}
+
 /// Saves the views of a counterexample beside its file, and returns its failure message.
 #[inline]
 fn draw(

@@ -13,7 +13,7 @@
 
 // `check` and `engines` run a scenario, and return an `outcome` or an `error`.
 // `checked` asserts on an outcome, `failure`, `pass`, `warnings` and `coverage` word it, and `files`
-// saves a counterexample.
+// saves a counterexample. `undecided` saves an undecided run, and `goal_trace` finds a run to a goal.
 // `progress` observes the work, within the limits of `watch` and `memory`.
 // `regression` replays saved files, and `real_system` compares a scenario with an implementation.
 
@@ -24,6 +24,7 @@ mod engines;
 mod error;
 mod failure;
 mod files;
+mod goal_trace;
 mod keys;
 pub(crate) mod memory;
 mod options;

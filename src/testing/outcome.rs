@@ -24,6 +24,8 @@ pub(super) struct FinishedFinding {
     pub(super) verdict: Verdict,
     /// The first violation, and the scenario in which it replays.
     pub(super) counterexample: Option<(AnyScenario, Counterexample)>,
+    /// The same for each other invariant, if a search has looked for all.
+    pub(super) others: Vec<(AnyScenario, Counterexample)>,
     pub(super) details: Details,
 }
 

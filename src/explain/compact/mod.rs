@@ -23,6 +23,7 @@ use crate::recovery::UndecidedTrace;
 use crate::scenario::InvariantKind;
 use crate::simulate::Rerun;
 use crate::system::SearchState;
+use crate::system::replay::replay_all;
 use crate::system::untyped::{AnyScenario, AnyStep};
 use crate::util::columns::wrap;
 use crate::util::lists::distinct;
@@ -54,6 +55,8 @@ pub struct CompactDiagram {
     needless_losses: Vec<usize>,
     /// The fields that the final states leave out.
     unchanged: Vec<String>,
+    /// The other invariants that the violating state violates.
+    also_violated: Vec<String>,
     /// The kind of the violated invariant, unless it is built in.
     kind: Option<InvariantKind>,
     /// The numbers of the steps that changed the monitor of that invariant.
@@ -107,6 +110,7 @@ impl CompactDiagram {
             conflict: Vec::new(),
             needless_losses: Vec::new(),
             unchanged: Vec::new(),
+            also_violated: Vec::new(),
             kind: None,
             is_unstable: false,
             has_machines: false,
@@ -190,6 +194,7 @@ impl CompactDiagram {
             conflict,
             needless_losses,
             unchanged,
+            also_violated: also_violated(scenario, steps, &trace.ending),
             kind,
             observed,
             pinned,
@@ -285,6 +290,21 @@ impl CompactDiagram {
     pub fn to_coloured_text(&self) -> String {
         page::to_text(self, true)
     }
+}
+
+/// Returns the other invariants that the state violates in which `steps` have this `ending`.
+#[inline]
+fn also_violated(scenario: &AnyScenario, steps: &[AnyStep], ending: &Ending) -> Vec<String> {
+    let Ending::Breaks { step, invariant, .. } = ending else { return Vec::new() };
+    // The ending may count the steps of a continuation.
+    let Ok(state) = replay_all(scenario, &steps[..steps.len().min(*step)]) else {
+        return Vec::new();
+    };
+
+    // A predicate that panics has usually relied on the violated invariant.
+    let violations = state.violations(scenario, None).into_iter();
+    let others = violations.filter(|other| other.invariant != *invariant && !other.is_panic());
+    others.map(|other| other.invariant).collect()
 }
 
 /// Replaces the ids in the remarks of handlers and monitors with names.

@@ -427,6 +427,10 @@ impl Page<'_> {
             _ => {}
         }
         lines.extend(describe_states(states, unchanged, trace, &self.describer.notation));
+        if !self.diagram.also_violated.is_empty() {
+            let names = self.diagram.also_violated.iter().map(|name| format!("`{name}`"));
+            lines.push(format!("it also violates {}", Vec::from_iter(names).join(", ")));
+        }
         self.section(&heading, &lines);
     }
 
