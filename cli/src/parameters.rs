@@ -15,8 +15,21 @@ pub(crate) fn format_value(model: &dyn AnyModel, name: &str, value: u64) -> Stri
 
 /// Formats the settings of a scenario: `turns n0,n1, commands 2`.
 pub(crate) fn format_settings(model: &dyn AnyModel, settings: &[(&str, u64)]) -> String {
-    let format = |&(name, value)| format!("{name} {}", format_value(model, name, value));
+    let format = |&(name, value)| format_setting(model, name, value);
     Vec::from_iter(settings.iter().map(format)).join(", ")
+}
+
+pub(crate) fn format_setting(model: &dyn AnyModel, name: &str, value: u64) -> String {
+    format!("{name} {}", format_value(model, name, value))
+}
+
+/// Like [`format_setting`], but adds the description of a switch, whose name and value say little.
+pub(crate) fn explain_setting(model: &dyn AnyModel, name: &str, value: u64) -> String {
+    let setting = format_setting(model, name, value);
+    match model.parameters().iter().find(|it| it.name == name && it.range == (0..=1)) {
+        Some(switch) => format!("{setting} ({})", about(model, switch).trim_end_matches('.')),
+        None => setting,
+    }
 }
 
 /// Returns the description of a parameter.

@@ -436,6 +436,13 @@ impl Catalog {
     /// # Errors
     /// There is no such model. The message lists those that exist.
     pub fn model(&self, name: &str) -> Result<&dyn AnyModel, RequestError> {
+        if name.ends_with(".rs") {
+            return Err(RequestError(format!(
+                "`{name}` is Rust source, which this program does not load. To check a model of your \
+                 own, call `scenario.check().assert_holds()` in a test and run `cargo test`, or \
+                 build a command line for it with `splitbrain_cli::run_scenarios`"
+            )));
+        }
         let found = find(&self.models, name, |model| model.name(), "model", "the catalog".into());
         found
             .map(|model| &**model)

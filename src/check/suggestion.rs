@@ -39,6 +39,9 @@ impl Climb {
         {
             let mut scenario = self.space.bounded(&counts);
             scenario.retain_invariants(is_safety);
+            if scenario.invariants.is_empty() {
+                return;
+            }
             let (mut search, _) = Search::all(&scenario, &request, Basis::AllEngines);
             if search.run_once(observer, work).is_err() {
                 return;

@@ -85,9 +85,8 @@ impl Assumption {
             _ => return None,
         };
         Some(match links {
-            Links::Set => "links may reorder, lose or duplicate any message",
             Links::Unordered if simulated => "unordered links: any order, any delay",
-            Links::Unordered | Links::Fifo => links.in_words(),
+            Links::Unordered | Links::Fifo | Links::Set => links.in_words(),
         })
     }
 }
@@ -97,9 +96,13 @@ impl fmt::Display for Assumption {
         let long = f.alternate();
         match self {
             Self::TransitionSystem => f.write_str("a transition system"),
-            Self::Cluster { nodes, links, .. } => {
-                let text = self.describe_links().filter(|_| long || *links != Links::Set);
-                write!(f, "{}; {}", pluralize(*nodes, "node"), text.unwrap_or(links.in_words()))
+            Self::Cluster { nodes, .. } => {
+                write!(
+                    f,
+                    "{}; {}",
+                    pluralize(*nodes, "node"),
+                    self.describe_links().unwrap_or_default()
+                )
             }
             Self::Connections { nodes } => {
                 write!(f, "{}; {CONNECTIONS}", pluralize(*nodes, "node"))
@@ -140,6 +143,7 @@ impl fmt::Display for Assumption {
                     write!(f, "{name} ")?;
                 }
                 match (bound, &turns[..]) {
+                    (TimerBound::Times(0), _) if long => f.write_str("are turned off"),
                     (TimerBound::Times(0), _) => f.write_str("never fire"),
                     (_, [node]) if long => write!(f, "fire only once, at {node}"),
                     (_, [_, ..]) if long => write!(f, "fire only at {}", turns.join(", then at ")),

@@ -20,6 +20,10 @@ const GROUPS: [(&str, &[&str]); 5] = [
 const MODEL_COMMANDS: [&str; 9] =
     ["check", "explore", "simulate", "list", "show", "reach", "bugs", "check-log", "gen-tests"];
 
+const OWN_MODEL: &str = "A model of your own is Rust code, and this program does not load it. Call \
+    `scenario.check().assert_holds()` in a test, and run `cargo test` (see README.md). \
+    `splitbrain_cli::run_scenarios` gives it these commands (see docs/commands.md).";
+
 /// Adds the grouped list of commands, the exit codes and the examples.
 pub(super) fn with_help(mut command: clap::Command, catalog: &Catalog) -> clap::Command {
     let name = command.get_name().to_string();
@@ -37,7 +41,7 @@ pub(super) fn with_help(mut command: clap::Command, catalog: &Catalog) -> clap::
             "{{about}}\n\n{{usage-heading}} {{usage}}\n\n{groups}Options:\n{{options}}{{after-help}}"
         ))
         .after_help(format!(
-            "Start here:\n{start}\nExit codes: \
+            "Start here:\n{start}\n{OWN_MODEL}\n\nExit codes: \
              0 holds, 1 violated, 2 invalid input, 3 inconclusive, 4 vacuous (a goal was never reached)"
         ));
     let first = catalog.models().next();

@@ -84,19 +84,13 @@ fn counterexamples(
 
 fn describe_extent(report: &ExploreReport) -> String {
     let reduced = if report.facts().is_reduced() { " of the reduced search" } else { "" };
-    let sizes = format!(
-        "{}, {}, depth {}{reduced}",
-        quantity(report.states as u64, "state"),
-        quantity(report.transitions, "transition"),
-        report.depth
-    );
-    let quiescent = report
-        .system
-        .invariants
-        .iter()
-        .any(|(_, _, kind)| kind == InvariantKind::Quiescent.as_str());
-    let quiescent =
-        if quiescent { format!(", {} quiescent", count(report.quiet)) } else { String::new() };
+    let is_quiescent = |(_, _, kind): &(_, _, String)| kind == InvariantKind::Quiescent.as_str();
+    let mut states = quantity(report.states as u64, "state");
+    if report.system.invariants.iter().any(is_quiescent) {
+        states += &format!(" ({} with no message in flight)", count(report.quiet));
+    }
+    let transitions = quantity(report.transitions, "transition");
+    let sizes = format!("{states}, {transitions}, depth {}{reduced}", report.depth);
     let end = match (report.exhausted, &report.verdict) {
         (true, _) => "every schedule within the bounds".to_string(),
         (false, Verdict::Violated { .. }) => "up to the violation".to_string(),
@@ -108,7 +102,7 @@ fn describe_extent(report: &ExploreReport) -> String {
             None => "incomplete".to_string(),
         },
     };
-    format!("{sizes}{quiescent}: {end}")
+    format!("{sizes}: {end}")
 }
 
 /// Describes the search: its engine, statistics and reductions.

@@ -30,7 +30,7 @@ use splitbrain::report::{Assumption, SystemReport};
 pub(crate) use splitbrain_summary::{INDENT, LABEL_WIDTH, WIDTH, quantity};
 pub use splitbrain_summary::{Page, Tone, count};
 
-use crate::parameters::format_settings;
+use crate::parameters::{explain_setting, format_setting};
 
 /// How to print the report of an exploration or a simulation.
 pub(crate) struct Style<'a> {
@@ -139,7 +139,8 @@ pub(crate) fn parameters(model: &dyn AnyModel, system: &SystemReport, all: bool)
             .any(|parameter| parameter.name == name && parameter.default == value)
     };
     let shown = system.parameters.iter().filter(|(name, value)| all || !is_default(name, **value));
-    shown.map(|(name, value)| format_settings(model, &[(name, *value)])).collect()
+    let format = if all { format_setting } else { explain_setting };
+    shown.map(|(name, value)| format(model, name, *value)).collect()
 }
 
 /// Prints the bounds of a check, and then its assumptions.

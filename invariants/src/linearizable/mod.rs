@@ -206,7 +206,7 @@ pub trait Product: Specification {
 /// let broken = register.respond("c1", Holds(0)).unwrap_err();
 /// assert_eq!(
 ///     broken.reason(),
-///     r#""c1": Read → Holds(0) cannot be placed: the only answer possible here is Holds(1)"#
+///     r#""c1": Read → Holds(0) is impossible in every order of the operations: it can only return Holds(1)"#
 /// );
 /// register.respond("c0", Written)?;
 /// # Ok::<(), splitbrain_invariants::InvariantError>(())
@@ -287,9 +287,9 @@ impl<S: Specification, C: Value> Linearizable<S, C> {
     ///
     /// # Errors
     ///
-    /// Fails if no order of the operations explains the output: "c1: Read → Holds(0) cannot be
-    /// placed: the only answer possible here is Holds(1)". Values are formatted with `Debug`. The
-    /// monitor is left unchanged.
+    /// Fails if no order of the operations explains the output: "c1: Read → Holds(0) is impossible
+    /// in every order of the operations: it can only return Holds(1)". Values are formatted with
+    /// `Debug`. The monitor is left unchanged.
     pub fn respond(&mut self, client: C, output: S::Output) -> InvariantResult {
         if !self.waits(&client) {
             return Ok(());
@@ -344,8 +344,8 @@ fn unexplained<C: Debug, O: Debug, R: Debug>(
     };
     let names: Vec<String> = possible.iter().map(|output| format!("{output:?}")).collect();
     let possible = match names.as_slice() {
-        [one] => format!("the only answer possible here is {one}"),
-        more => format!("the answers possible here are {}", more.join(", ")),
+        [one] => format!("it can only return {one}"),
+        more => format!("it can only return one of {}", more.join(", ")),
     };
-    format!("{client:?}: {operation} cannot be placed: {possible}")
+    format!("{client:?}: {operation} is impossible in every order of the operations: {possible}")
 }

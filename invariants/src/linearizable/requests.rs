@@ -26,7 +26,7 @@ use crate::{InvariantResult, Value, violated};
 /// let broken = counter.respond("c0", 0, 2).unwrap_err(); // it was applied twice
 /// assert_eq!(
 ///     broken.reason(),
-///     r#""c0", request 0: Increment → 2 cannot be placed: the only answer possible here is 1"#
+///     r#""c0", request 0: Increment → 2 is impossible in every order of the operations: it can only return 1"#
 /// );
 /// # Ok::<(), splitbrain_invariants::InvariantError>(())
 /// ```

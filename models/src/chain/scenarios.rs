@@ -129,7 +129,7 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Chain>, String> {
         .names(&NAMES[..nodes])
         .faults(request.faults())
         .may_crash((1..=servers).map(NodeId))
-        .timer("repeats", |timer| *timer == Timer::Repeat, request.times("repeats"))
+        .timer("retransmissions", |timer| *timer == Timer::Repeat, request.times("repeats"))
         .input_guard_about(subject, if is_accurate { accurate_detector } else { suspects_tail })
         .simulation(simulation(request))
         .with_clients(scripts(request, servers))

@@ -103,14 +103,27 @@ pub(super) fn merge_laws() -> Invariant<Replication> {
             let with_each = |a| states.iter().map(|b| merged(protocol.bug, a, b)).collect();
             let pairs: Vec<Vec<AnyCrdt>> = states.iter().map(with_each).collect();
             for (i, a) in states.iter().enumerate() {
-                check_law("idempotent", a, &pairs[i][i])?;
+                check_law("idempotent", [&pairs[i][i], a], &|| {
+                    [format!("merge(n{i}, n{i})"), format!("n{i}")]
+                })?;
                 for (j, b) in states.iter().enumerate() {
                     let both = &pairs[i][j];
-                    check_law("commutative", both, &pairs[j][i])?;
-                    check_law("monotone", both, &merged(protocol.bug, both, b))?;
-                    for (c, right) in states.iter().zip(&pairs[j]) {
-                        let left = merged(protocol.bug, both, c);
-                        check_law("associative", &left, &merged(protocol.bug, a, right))?;
+                    let name = || format!("merge(n{i}, n{j})");
+                    check_law("commutative", [both, &pairs[j][i]], &|| {
+                        [name(), format!("merge(n{j}, n{i})")]
+                    })?;
+                    check_law("monotone", [both, &merged(protocol.bug, both, b)], &|| {
+                        [name(), format!("merge({}, n{j})", name())]
+                    })?;
+                    for (k, (c, right)) in states.iter().zip(&pairs[j]).enumerate() {
+                        let sides =
+                            [&merged(protocol.bug, both, c), &merged(protocol.bug, a, right)];
+                        check_law("associative", sides, &|| {
+                            [
+                                format!("merge({}, n{k})", name()),
+                                format!("merge(n{i}, merge(n{j}, n{k}))"),
+                            ]
+                        })?;
                     }
                 }
             }
@@ -134,13 +147,20 @@ fn merged(bug: Option<Bug>, a: &AnyCrdt, b: &AnyCrdt) -> AnyCrdt {
     both
 }
 
-fn check_law(name: &str, one: &AnyCrdt, other: &AnyCrdt) -> InvariantResult {
+/// Compares the two sides of a law. `names` writes them as expressions.
+fn check_law(
+    law: &str,
+    [one, other]: [&AnyCrdt; 2],
+    names: &dyn Fn() -> [String; 2],
+) -> InvariantResult {
     if one == other {
         return Ok(());
     }
-    violated(splitbrain::internal::abbreviate(&format!(
-        "merging is not {name}: it makes {one:?}, or {other:?}"
-    )))
+
+    let ([left, right], one, other) = (names(), one.value(), other.value());
+    violated(format!(
+        "merging is not {law}: {left} and {right} differ (they read {one} and {other})"
+    ))
 }
 
 /// No delta is discarded too early.

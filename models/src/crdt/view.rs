@@ -7,6 +7,7 @@ use crate::formatting::Text;
 
 pub(super) fn state(state: &State, view: &mut StateView) {
     let crdt = &state.copy.value;
+    crdt.explain(view);
     view.field("value", crdt.shown_value());
     crdt.metadata().into_iter().for_each(|(name, part)| view.optional(name, part));
     if state.life > 0 {

@@ -22,6 +22,7 @@ pub(super) fn state(protocol: &Replica, store: &Store, view: &mut StateView) {
         view.field(&format!("{key:?}"), entry.value.shown_value());
     }
     for (key, entry) in &entries {
+        entry.value.explain(view);
         for (name, part) in entry.value.metadata() {
             if name == "tags" {
                 view.legend("tags are numbered within their set, and not like updates");

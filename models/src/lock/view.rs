@@ -41,6 +41,7 @@ pub(crate) fn client(client: &Client, view: &mut StateView) {
 }
 
 pub(crate) fn store(store: &Store, view: &mut StateView) {
+    view.legend("2#1 is write 1 under fencing token 2");
     view.field("token", store.heard);
     view.field("last_write", write(store.newest));
 }

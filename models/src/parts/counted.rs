@@ -52,7 +52,7 @@ pub(crate) fn briefs(requests: &[Request]) -> Vec<Text> {
 /// Explains the requests and their answers.
 pub(crate) fn explain(view: &mut StateView) {
     view.legend(
-        "c0#1 is request 1 of client c0; an update adds 1 to a counter, and a query reads it",
+        "c0#1 is request 1 of client c0; on the counter, Update is Add(1) and Query is Read",
     );
 }
 

@@ -60,7 +60,15 @@ const DEFAULT_CHECK: (&str, &str) = (" [found by check, budget ", "]");
 // Only earlier releases wrote these.
 const LEGACY_RECOVERY: &str = "once calm, ";
 /// Former wordings, each with the current one.
-const REWORDED: [(&str, &str); 5] = [
+const REWORDED: [(&str, &str); 7] = [
+    (
+        " cannot be placed: the only answer possible here is ",
+        " is impossible in every order of the operations: it can only return ",
+    ),
+    (
+        " cannot be placed: the answers possible here are ",
+        " is impossible in every order of the operations: it can only return one of ",
+    ),
     ("it is not so in ", "no action is enabled in "),
     ("has seen  now", "has seen nothing now"),
     ("not though 20000 things happened within", "not after 20000 steps, which take less than"),
@@ -305,10 +313,11 @@ impl FormerWording {
         is_bundled: bool,
         abbreviate: fn(&str) -> String,
     ) -> bool {
-        let (then, now) = (&recorded.reason, &found.reason);
-        let reads_alike = [then, &reworded(then)].iter().any(|it| found.reads_as(it))
+        let (then, now) = (&reworded(&recorded.reason), &found.reason);
+        let reads_alike = [&recorded.reason, then].iter().any(|it| found.reads_as(it))
             || is_bundled
                 && (restates_dump(now, then)
+                    || restates_merge_law(now, then)
                     || [then, &abbreviate(then)].iter().any(|it| is_renamed(it, now)));
         let replaced = found.unrecovering().and_then(|run| run.replaces.as_ref());
 
@@ -358,7 +367,7 @@ fn has_other_facts(recorded: &Violation, found: &Violation) -> bool {
 }
 
 /// Replaces the wording of earlier releases with the current one.
-fn reworded(recorded: &str) -> String {
+pub(super) fn reworded(recorded: &str) -> String {
     REWORDED.iter().fold(recorded.to_string(), |text, (former, now)| text.replace(former, now))
 }
 
@@ -370,6 +379,12 @@ fn is_renamed(recorded: &str, reason: &str) -> bool {
         renamed += "nothing";
     }
     recorded == reason || renamed == reason
+}
+
+/// Returns whether both name the same law of merging, and `recorded` quotes the two states.
+fn restates_merge_law(reason: &str, recorded: &str) -> bool {
+    let law = recorded.split_once(": it makes ").map(|(law, _)| law);
+    law.is_some_and(|law| law.starts_with("merging is not ") && reason.starts_with(law))
 }
 
 /// Returns whether `recorded` has one of the [`LEGACY_DUMPS`], and `reason` is a sentence about the
@@ -410,6 +425,20 @@ mod tests {
             assert!(matches(true, recorded, reason));
             assert!(!matches(true, recorded, &reason.replace('2', "3")));
         }
+    }
+
+    #[test]
+    fn reasons_match_those_that_were_reworded_for_newcomers() {
+        let placed = "c2: Add(0) → 0 cannot be placed: the only answer possible here is 1";
+        let now =
+            "c2: Read → 0 is impossible in every order of the operations: it can only return 1";
+        assert!(matches(true, placed, now));
+        assert!(matches(false, &placed.replace("Add(0)", "Read"), now));
+        assert!(!matches(true, placed, &now.replace('1', "3")));
+
+        let dump = "merging is not commutative: it makes A, or B";
+        assert!(matches(true, dump, "merging is not commutative: merge(n0, n1) differs"));
+        assert!(!matches(true, dump, "merging is not monotone: merge(n0, n1) differs"));
     }
 
     #[test]

@@ -4,10 +4,11 @@ use crate::protocol::panic_site::Site;
 use crate::protocol::{NodeId, Protocol};
 use crate::scenario::Scenario;
 use crate::scenario::failure::Violation;
+use crate::scenario::failure::format1::reworded;
 use crate::util::scan::{is_literal, tokens};
 
 /// Where a monitor of linearizability starts to list the possible answers.
-const POSSIBLE_ANSWERS: &str = " cannot be placed: ";
+const POSSIBLE_ANSWERS: &str = " is impossible in every order of the operations: ";
 
 /// What the failures of one bug have in common: the property, the line that has panicked, and the
 /// signature of a program or else the wording of the reason.
@@ -39,7 +40,7 @@ impl Violation {
                 let ending = run.ending.as_deref().unwrap_or_default();
                 format!("{} {ending}: {}", run.could_recover, self.reason_in_last_state())
             }
-            None => self.reason.clone(),
+            None => reworded(&self.reason),
         };
         self.identified_by(without_values(&text, &node_names(scenario)))
     }
@@ -47,7 +48,8 @@ impl Violation {
     /// Returns the identity that shrinking keeps. It ignores more, because a shorter trace has
     /// shorter lists, other values and another ending.
     pub(crate) fn coarse_identity<P: Protocol>(&self, scenario: &Scenario<P>) -> Identity {
-        let text = self.reason_in_last_state();
+        // It may be from an old file.
+        let text = reworded(&self.reason_in_last_state());
         let operation = text.split(POSSIBLE_ANSWERS).next().unwrap_or_default();
         let wording = without_values(&without_strings(operation), &node_names(scenario));
 

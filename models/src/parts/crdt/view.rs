@@ -2,6 +2,8 @@
 
 use std::fmt::Debug;
 
+use splitbrain::play::StateView;
+
 use super::AnyCrdt;
 use super::kernel::DotKernel;
 use crate::formatting::Text;
@@ -16,6 +18,13 @@ impl AnyCrdt {
                 register.value().map_or(Text("None".into()), |it| text(it))
             }
             _ => Text(self.value().to_string()),
+        }
+    }
+
+    /// Explains the notation of its timestamps, if it has any.
+    pub(crate) fn explain(&self, view: &mut StateView) {
+        if matches!(self, AnyCrdt::LwwRegister(_) | AnyCrdt::LwwMap(_) | AnyCrdt::Sequence(_)) {
+            view.legend("1@n0 is timestamp 1 of replica n0, whose id breaks a tie");
         }
     }
 
