@@ -11,6 +11,7 @@ use crate::recovery::UndecidedTrace;
 use crate::scenario::Scenario;
 use crate::scenario::facts::{Facts, Note};
 use crate::scenario::failure::needs::FindingCheck;
+use crate::scenario::verdict::Omission;
 use crate::shrink::Minimality;
 use crate::shrink::undecided::shrink_undecided;
 use crate::simulate::Simulation;
@@ -31,6 +32,12 @@ impl<P: Protocol> Counterexample<P> {
         }
         let scenario = self.with_recorded_faults(scenario);
         UndecidedTrace::after(&scenario.erased(), &untyped_steps(&self.steps), &self.invariant)
+    }
+
+    /// The same as the omission that keeps a replay from passing.
+    pub(crate) fn still_undecided(&self, scenario: &Scenario<P>) -> Option<Omission> {
+        let why = self.undecided_trace(scenario)?.cause(&scenario.erased());
+        Some(Omission::Recovery { invariant: self.invariant.clone(), why })
     }
 
     /// Returns whether this is the file of an undecided run whose steps happen, and after which no

@@ -6,4 +6,5 @@ mod coverage;
 mod drafts;
 mod false_passes;
 mod segments;
+mod suggestions;
 mod warnings;

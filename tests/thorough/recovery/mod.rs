@@ -16,6 +16,7 @@ mod protocols;
 mod responses;
 mod soundness;
 mod stability;
+mod undecided;
 mod witnesses;
 
 use lock::Lock;

@@ -5,6 +5,7 @@ mod early_timeouts;
 mod edits;
 mod folder;
 pub mod half_fixes;
+mod peers;
 mod regressions;
 pub mod ring;
 mod setters;

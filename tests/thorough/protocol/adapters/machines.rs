@@ -135,8 +135,11 @@ fn a_key_exposes_a_livelock_and_a_loop_of_timeouts() {
 }
 
 #[test]
-fn without_a_key_a_loop_is_undecided_and_the_verdict_names_the_remedy() {
+fn without_a_key_a_loop_is_undecided_and_the_advice_names_the_remedy() {
     pin(&TICKING.run());
+    let checked = TICKING.scenario().simulate(1, 1);
+    let advice = checked.facts().undecided_runs[0].advice.as_ref().unwrap();
+    assert!(advice.contains("Machine::state_key"), "{advice}");
 }
 
 #[test]
