@@ -113,7 +113,15 @@ impl ReplayReport {
 
         let KeptFile { file, restored: scenario } = kept;
         let Judgement {
-            replay, status, evidence, counterexample, advice, mut notes, remarks, ..
+            replay,
+            status,
+            evidence,
+            counterexample,
+            advice,
+            mut notes,
+            remarks,
+            is_still_undecided,
+            ..
         } = judgement;
         for remark in remarks {
             if !notes.contains(&remark) {
@@ -158,7 +166,7 @@ impl ReplayReport {
         };
         let shown = counterexample.filter(|found| !found.scenario.runtime_kind().is_programs());
         let diagram = shown.map(|found| found.file.diagram(&found.scenario));
-        (report, ReplayDetails { diagram, advice, notes, has_panicked })
+        (report, ReplayDetails { diagram, advice, notes, has_panicked, is_still_undecided })
     }
 }
 

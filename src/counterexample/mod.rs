@@ -2,7 +2,8 @@
 //! replay.
 
 // `findings` passes the failures of the engines to `finish`, which calls `confirm` and the shrinker.
-// The other files read, write and replay the result.
+// `undecided` does the same for a run that is no failure. The other files read, write and replay the
+// result.
 
 pub(crate) mod confirm;
 pub(crate) mod error;

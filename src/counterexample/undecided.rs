@@ -11,7 +11,6 @@ use crate::recovery::UndecidedTrace;
 use crate::scenario::Scenario;
 use crate::scenario::facts::{Facts, Note};
 use crate::scenario::failure::needs::FindingCheck;
-use crate::scenario::verdict::Omission;
 use crate::shrink::Minimality;
 use crate::shrink::undecided::shrink_undecided;
 use crate::simulate::Simulation;
@@ -32,12 +31,6 @@ impl<P: Protocol> Counterexample<P> {
         }
         let scenario = self.with_recorded_faults(scenario);
         UndecidedTrace::after(&scenario.erased(), &untyped_steps(&self.steps), &self.invariant)
-    }
-
-    /// The same as the omission that keeps a replay from passing.
-    pub(crate) fn still_undecided(&self, scenario: &Scenario<P>) -> Option<Omission> {
-        let why = self.undecided_trace(scenario)?.cause(&scenario.erased());
-        Some(Omission::Recovery { invariant: self.invariant.clone(), why })
     }
 
     /// Returns whether this is the file of an undecided run whose steps happen, and after which no
@@ -99,10 +92,10 @@ fn finish(
         Some((seed, run)) => FoundBy::Simulate { seed, run },
         None => FoundBy::Explore,
     };
-    let Given { scenario, default_check, simulation, effort_to_find, .. } = given;
+    let Given { scenario, budget, runs, simulation, effort_to_find, .. } = given;
     let (steps, facts) = (trace.steps.clone(), trace.facts(scenario));
     let mut file = Counterexample::new(scenario, steps, facts, found_by, minimality);
-    file.recorded.check = FindingCheck { default_check, simulation, effort_to_find };
+    file.recorded.check = FindingCheck { budget, runs, simulation, effort_to_find, ..file.check() };
     Some(UndecidedTrace { simulated: found.simulated, file: file.text().ok(), ..trace })
 }
 

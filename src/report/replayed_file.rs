@@ -44,6 +44,8 @@ pub struct ReplayDetails {
     pub notes: Vec<String>,
     /// Whether the replay has ended in a panic.
     pub has_panicked: bool,
+    /// Whether the file is that of an undecided run, which is still undecided.
+    pub is_still_undecided: bool,
 }
 
 /// What could turn a sample into a proof.

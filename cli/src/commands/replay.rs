@@ -64,14 +64,20 @@ pub(super) fn replay(session: &mut Session<'_>, replay: &Replay) -> Result<u8, C
                 values.push(value);
                 if !session.json {
                     let mut page = Page::new(session.colour);
-                    print::replay::print(&mut page, &path, &report);
+                    let is_undecided = details.is_still_undecided;
+                    if is_undecided {
+                        print::replay::undecided(&mut page, &path, &report);
+                    } else {
+                        print::replay::print(&mut page, &path, &report);
+                    }
                     print::replay::details(&mut page, details);
                     print::counterexample::advice(
                         &mut page,
                         "hint",
                         &panic_site.unwrap_or_default(),
                     );
-                    if matches!(report.outcome, ReplayOutcome::Breaks { .. }) && !is_stdio(file) {
+                    let is_violated = matches!(report.outcome, ReplayOutcome::Breaks { .. });
+                    if (is_violated || is_undecided) && !is_stdio(file) {
                         page.unwrapped_row(
                             "to see it",
                             &session.opener().open("explain", &path).to_string(),

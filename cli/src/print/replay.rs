@@ -70,6 +70,15 @@ pub(crate) fn print(page: &mut Page, path: &str, report: &ReplayReport) {
     scenario_row(page, report);
 }
 
+/// Prints the result for the file of an undecided run that is still undecided.
+pub(crate) fn undecided(page: &mut Page, path: &str, report: &ReplayReport) {
+    page.headline(Tone::Unsure, &format!("? {path}: is still undecided, which is no violation"));
+    if let Verdict::Inconclusive { why, .. } = &report.result {
+        page.row("why", why);
+    }
+    scenario_row(page, report);
+}
+
 /// Prints the notes, the advice and the other trace, if there are any.
 pub(crate) fn details(page: &mut Page, details: ReplayDetails) {
     details.notes.iter().for_each(|note| page.row("note", note));

@@ -33,6 +33,8 @@ pub(crate) struct Judgement {
     pub(crate) notes: Vec<String>,
     /// The notes of the checks that have passed.
     pub(crate) remarks: Vec<String>,
+    /// Whether the file is that of an undecided run, which is still undecided.
+    pub(crate) is_still_undecided: bool,
     /// Whether the violation needs something that the scenario lacks.
     pub(super) is_excluded: bool,
     /// Why the file is no run of this protocol. Only a proof or a violation overrides that.
@@ -55,6 +57,7 @@ impl Judgement {
             advice: None,
             notes: Vec::new(),
             remarks: Vec::new(),
+            is_still_undecided: false,
             is_excluded: false,
             stale: None,
             runs: 0,

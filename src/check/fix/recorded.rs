@@ -103,7 +103,7 @@ pub(super) fn judge(
     match (divergence, &file.run) {
         (Some(divergence), _) => follow(fix, file, own, &divergence, &mut judgement, observer),
         (None, Some(stall)) => repeat_plan(stall, file, own, &mut judgement, observer),
-        (None, None) => {}
+        (None, None) => continue_undecided(file, own, &mut judgement, observer),
     }
     if judgement.replay == Replay::RanToEnd && !fix.claims_repair {
         judgement.notes.extend(file.former_cause(restored));
@@ -127,6 +127,28 @@ fn replay(fix: &FixRequest<'_>, file: &Counterexample, scenario: &AnyScenario) -
     let Some(at) = premature.map(|it| it.step).filter(|at| at < steps) else { return replay };
     let (step, why) = (file.steps[at].clone(), "its client waits for an answer".to_string());
     Replay::WentAnotherWay(Box::new(ReplayDivergence { at, step, why, enabled: Vec::new() }))
+}
+
+/// If the file is that of an undecided run, finds out whether that is decided now.
+#[inline]
+fn continue_undecided(
+    file: &Counterexample,
+    own: &AnyScenario,
+    judgement: &mut Judgement,
+    observer: &mut dyn Observer,
+) {
+    if !file.is_undecided() {
+        return;
+    }
+    match observer.interrupt(Duration::ZERO).run(|| file.undecided_trace(own)) {
+        Ok(None) => {}
+        Ok(Some(trace)) => {
+            let (invariant, why) = (file.invariant.clone(), trace.cause(own));
+            judgement.is_still_undecided = true;
+            judgement.omit(Omission::Recovery { invariant, why });
+        }
+        Err(reason) => judgement.omit(Omission::Stopped(reason)),
+    }
 }
 
 /// Judges a file with a step that cannot happen.

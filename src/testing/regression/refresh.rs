@@ -112,6 +112,7 @@ pub(super) fn update_failure(
 pub(super) fn is_reworded(file: &Counterexample, scenario: &AnyScenario, replay: &Replay) -> bool {
     let Replay::Breaks { steps, violation } = replay else { return false };
     *steps == file.length()
+        && !file.is_undecided()
         && violation.invariant == file.invariant
         && violation.is_panic() == file.failure(scenario).is_panic()
 }

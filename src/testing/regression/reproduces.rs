@@ -73,6 +73,10 @@ fn describe_change(
 ) -> Option<String> {
     let if_fixed = "If the bug is fixed, use `assert_fixed`.";
     Some(match replay {
+        Replay::RanToEnd if file.is_undecided() => match file.undecided_trace(scenario) {
+            Some(_) => return None,
+            None => format!("`{}` is no longer undecided\n{if_fixed}", file.invariant),
+        },
         Replay::Breaks { steps, violation } if file.is_as_recorded(*steps, violation) => {
             return None;
         }

@@ -82,16 +82,21 @@ fn advice(checked: &Checked<Retries>) -> String {
 }
 
 #[test]
-fn show() {
-    for budget in [0.0002, 0.0005, 0.001, 0.002, 0.004, 0.008, 0.016] {
+fn the_suggestion_keeps_a_crash_and_a_retry_for_safety_alone_if_necessary() {
+    for (budget, is_safety_alone) in [(0.002, true), (0.008, false)] {
         let checked = check(budget);
-        println!("{budget}: {:.150}\n{}", checked.verdict.to_string(), advice(&checked));
-        checked
-            .facts()
-            .notes
-            .iter()
-            .map(Note::to_string)
-            .filter(|it| it.contains("narrower"))
-            .for_each(|it| println!("{it}"));
+        let advice = advice(&checked);
+        assert_eq!(advice.contains("without `answered`"), is_safety_alone, "{advice}");
+
+        // The faults are the scenario's own.
+        let [timer] = &checked.facts().suggested_bounds[..] else { panic!("{advice}") };
+        assert!(timer.contains("Timer::Retry") && timer.contains("Times(1)"), "{timer}");
+        assert!(!advice.contains("tests no"), "{advice}");
     }
+}
+
+#[test]
+fn the_advice_says_what_smaller_bounds_leave_untested() {
+    let advice = advice(&check(0.0002));
+    assert!(advice.contains("tests no crashes and no timeouts or retries"), "{advice}");
 }
