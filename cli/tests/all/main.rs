@@ -39,6 +39,7 @@ mod toy;
 mod toy_variant;
 mod turns;
 mod typed_input;
+mod undecided;
 mod units;
 mod views;
 mod warnings;

@@ -55,7 +55,7 @@ const TEXTS: [&str; 38] = [
     "n8 has {1}, and n9 has {2}",
     "n9 has lost write 2",
     "Entry { term: Term(2) }",
-    "Read cannot be placed: lost",
+    "Read is impossible in every order of the operations: lost",
     "two\nlines \"quoted\" \\",
     " ",
     "",
