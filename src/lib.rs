@@ -206,7 +206,8 @@ pub use scenario::refinement::Mapping;
 pub use scenario::responses::Obligations;
 pub use scenario::temporal::Temporal;
 pub use scenario::verdict::{Evidence, Omission, Verdict};
-pub use scenario::{Clocks, Scenario, To};
+pub use scenario::{Clocks, InvalidScenario, Scenario, To};
+pub use util::errors::ParseError;
 
 /// Adapters for checking the code of another crate as a protocol.
 ///
@@ -258,6 +259,7 @@ pub mod engine {
     pub use crate::protocol::shared::Shared;
     pub use crate::protocol::{Choice, Choices, Data, Embeds, Saved};
     pub use crate::scenario::budget::BudgetUsage;
+    pub use crate::system::ImpossibleStep;
     pub use crate::system::replay::{Replay, ReplayDivergence, replay, replay_all, walk};
     pub use crate::system::search_state::SearchState;
     pub use splitbrain_invariants::interrupt::Interrupt;

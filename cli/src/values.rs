@@ -8,7 +8,7 @@ use splitbrain::simulate::{Preset, RunId};
 
 /// Parses a run: `17`, `17.2` for a paced run, or `19.t2` for a tail run.
 pub(crate) fn run(text: &str) -> Result<u64, String> {
-    text.parse().map(RunId::number)
+    Ok(text.parse::<RunId>()?.number())
 }
 
 /// Formats a run as [`run`] parses it.
@@ -67,7 +67,7 @@ pub(crate) fn fingerprint(text: &str) -> Result<Fingerprint, String> {
 
 /// Parses the name of a fault plan preset.
 pub(crate) fn preset(text: &str) -> Result<Preset, String> {
-    text.parse()
+    Ok(text.parse()?)
 }
 
 /// Parses a positive integer and multiplies it by its unit. Returns `None` on bad syntax or

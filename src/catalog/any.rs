@@ -55,6 +55,13 @@ pub enum Error {
     NothingToShrink(String),
 }
 
+impl Error {
+    /// Returns the error for a scenario that an engine has refused.
+    pub(super) fn refused(reason: impl Into<String>) -> Error {
+        Error::Scenario(reason.into())
+    }
+}
+
 /// A model with its protocol type erased. To implement it, implement [`Model`].
 pub trait AnyModel: Send + Sync {
     /// Returns the model's name on the command line.
@@ -218,7 +225,7 @@ pub trait AnyModel: Send + Sync {
     /// The request does not match the model, or a given plan does not match the scenario.
     fn plan(&self, request: &Request, plans: &Plans, seed: u64, run: u64) -> Result<Plan, Error> {
         let scenario = build_requested(self.itself(), request)?;
-        plan_under(&scenario, plans, seed, run).map_err(Error::Scenario)
+        plan_under(&scenario, plans, seed, run).map_err(Error::refused)
     }
 
     /// Parses a fault plan in TOML.

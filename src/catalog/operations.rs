@@ -260,7 +260,7 @@ impl dyn AnyModel + '_ {
         let (file, scenario) = restore(self, text, file_name)?;
         let log = match file.run {
             Some(_) => Err("it is a run that makes no progress, and has no steps".to_string()),
-            None => untyped_log_of(&scenario, &file.steps),
+            None => untyped_log_of(&scenario, &file.steps).map_err(String::from),
         };
         Ok(log.map_err(|reason| RequestError(format!("{file_name}: {reason}")))?)
     }
@@ -276,7 +276,7 @@ impl dyn AnyModel + '_ {
         on_progress: ProgressCallback<'_>,
     ) -> Result<LogReport, Error> {
         Ok(check_untyped(&build_requested(self, request)?, log, on_progress)
-            .map_err(RequestError)?)
+            .map_err(|error| RequestError(error.into()))?)
     }
 
     /// Generates tests for a real system, from up to `states` states of each scenario. It skips
@@ -299,7 +299,7 @@ impl dyn AnyModel + '_ {
         };
         let all = requests.iter().filter_map(|request| build_requested(self, request).ok());
         let scenarios: Vec<AnyScenario> = all.filter(is_compatible).collect();
-        generate_untyped(&scenarios, states, on_progress).map_err(Error::Scenario)
+        generate_untyped(&scenarios, states, on_progress).map_err(Error::refused)
     }
 
     /// Finds a shortest trace that reaches `goal`, and returns it as the text of a file.
@@ -329,12 +329,12 @@ pub(super) fn explore(
     let scenario = build_requested(model, request)?;
     let limits = options.limits();
     let mut explored = options.explore(&scenario, observer).map_err(|reason| {
-        model.prefix_needs(request).map_or(Error::Scenario(reason), |it| RequestError(it).into())
+        model.prefix_needs(request).map_or(Error::refused(reason), |it| RequestError(it).into())
     })?;
     explored.searched.facts.notes.extend(model.parameter_notes(request, &explored.verdict));
     if limits.distinct > 1 {
         explore::add_counterexamples(&scenario, &mut explored, limits, observer)
-            .map_err(Error::Scenario)?;
+            .map_err(Error::refused)?;
     }
     let report = ExploreReport::new(&scenario, &mut explored, Given::new(&scenario), observer);
     let build_system = report.system.clone().only(limits.only.as_deref());
@@ -358,7 +358,7 @@ pub(super) fn simulate(
     let extras = Extras { preview, write_file: Some(write_file), ..Extras::default() };
     let mut simulated =
         simulate::campaign::simulate(&scenario, campaign, sampler, extras, observer)
-            .map_err(Error::Scenario)?;
+            .map_err(Error::refused)?;
     simulated.notes.extend(model.parameter_notes(request, &simulated.verdict));
     let report =
         SimulateReport::new(Given::new(&scenario), campaign, &mut simulated, effort, observer);
@@ -443,7 +443,7 @@ pub(super) fn trace_to_goal(
         let has_goal =
             |note: &Note| matches!(note, Note::RuledOut { goals, .. } if goals.contains(&goal));
         let ruled_out = model.ruled_out(request).into_iter().find(has_goal);
-        let reason = ruled_out.map_or(reason, |note| note.to_string());
+        let reason = ruled_out.map_or(reason.to_string(), |note| note.to_string());
         let model = &scenario.model;
         let scenario = &scenario.name;
         RequestError(format!("`{model} {scenario}` does not reach `{goal}`: {reason}"))
@@ -457,7 +457,7 @@ pub(super) fn oracle(
     request: &Request,
 ) -> Result<(usize, usize, bool), Error> {
     let counts =
-        explore::oracle::count(build_requested(model, request)?).map_err(Error::Scenario)?;
+        explore::oracle::count(build_requested(model, request)?).map_err(Error::refused)?;
     Ok((counts.states, counts.transitions, counts.holds))
 }
 
@@ -468,7 +468,7 @@ pub(super) fn serve(
     request: &Request,
     address: std::net::SocketAddr,
 ) -> Result<(), Error> {
-    explore::oracle::serve(build_requested(model, request)?, address).map_err(Error::Scenario)
+    explore::oracle::serve(build_requested(model, request)?, address).map_err(Error::refused)
 }
 
 /// Builds the scenario that a file names, with `bug` enabled.

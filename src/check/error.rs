@@ -14,6 +14,11 @@ pub(crate) enum CheckError {
 }
 
 impl CheckError {
+    /// Returns the error for a scenario that an engine has refused.
+    pub(super) fn refused(reason: impl Into<String>) -> CheckError {
+        CheckError::InvalidScenario(reason.into())
+    }
+
     /// Converts to the error of a catalog, which reports a refused thread as a fault of the scenario.
     pub(super) fn into_catalog_error(self) -> catalog::Error {
         catalog::Error::Scenario(self.to_string())

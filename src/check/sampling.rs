@@ -129,7 +129,7 @@ impl Sampling {
 
         let simulated =
             simulate(self.scenario(), &campaign, Sampler::Both, Extras::default(), &mut turn)
-                .map_err(CheckError::InvalidScenario)?;
+                .map_err(CheckError::refused)?;
         if simulated.failure.is_some() || !turn.is_over() || turn.reached_limit().is_some() {
             self.series[0].result = Some((campaign, simulated));
         }
@@ -146,8 +146,8 @@ impl Sampling {
         if self.requested.is_some() {
             return Ok(());
         }
-        self.scenario().validate().map_err(CheckError::InvalidScenario)?;
-        check_prefix(self.scenario()).map_err(CheckError::InvalidScenario)?;
+        self.scenario().validate().map_err(CheckError::refused)?;
+        check_prefix(self.scenario()).map_err(CheckError::refused)?;
         self.costs = Costs::of(self.scenario());
 
         let measure = || RoundSource::new(self.scenario(), self.seed, MAX_STEPS);

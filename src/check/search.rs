@@ -89,8 +89,7 @@ impl Search {
     }
 
     fn attempt(&mut self, options: &ExploreOptions, turn: &mut Turn<'_>) -> Result<(), CheckError> {
-        let explored =
-            options.explore(&self.scenario, turn).map_err(CheckError::InvalidScenario)?;
+        let explored = options.explore(&self.scenario, turn).map_err(CheckError::refused)?;
         self.record(explored, turn.is_over());
         Ok(())
     }
@@ -118,7 +117,7 @@ impl Search {
         }
         (self.work, self.depth) = (self.work + turn.done(), turn.depth);
         if let Some(result) = paused.result.take() {
-            let explored = result.map_err(CheckError::InvalidScenario)?;
+            let explored = result.map_err(CheckError::refused)?;
             self.added_limit = size_limit(&explored).filter(|_| self.is_added).cloned();
             let is_limited = self.is_added && turn.reached_limit().is_some();
             self.record(explored, is_limited || self.added_limit.is_some());

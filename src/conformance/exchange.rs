@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
 use super::fields::{self, abbreviate};
+use crate::conformance::ConformanceError;
 use crate::protocol::raw::{Effects, RawNode};
 use crate::protocol::{Act, Chooser, Node, NodeId, Protocol, Saved, Step};
 use crate::scenario::Scenario;
@@ -231,12 +232,19 @@ pub(super) fn exchanges(
 /// # Errors
 ///
 /// A step of the run is not enabled.
-pub fn log_of<P: Saved>(scenario: &Scenario<P>, run: &[Step<P>]) -> Result<String, String> {
+pub fn log_of<P: Saved>(
+    scenario: &Scenario<P>,
+    run: &[Step<P>],
+) -> Result<String, ConformanceError> {
     untyped_log_of(&scenario.erased_saved(), &untyped_steps(run))
 }
 
-pub(crate) fn untyped_log_of(scenario: &AnyScenario, run: &[AnyStep]) -> Result<String, String> {
+pub(crate) fn untyped_log_of(
+    scenario: &AnyScenario,
+    run: &[AnyStep],
+) -> Result<String, ConformanceError> {
     scenario.refuse_connections("logs")?;
-    let steps = exchanges(scenario, run, &[ValueRole::Input])?;
+    let steps =
+        exchanges(scenario, run, &[ValueRole::Input]).map_err(ConformanceError::InvalidRun)?;
     Ok(steps.iter().map(|step| step.expect.to_log(step.node, &step.feed, step.clock)).collect())
 }

@@ -9,6 +9,7 @@
 //!
 #![doc = include_str!("details.md")]
 
+mod error;
 mod exchange;
 mod fields;
 mod log_check;
@@ -19,6 +20,7 @@ mod type_mismatch;
 // Re-exported so that users can build stimuli and responses without their own dependency.
 pub use serde_json;
 
+pub use error::ConformanceError;
 pub use exchange::{Outgoing, Response, Stimulus, log_of};
 pub use fields::Difference;
 pub use log_check::check_log;

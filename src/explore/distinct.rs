@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::explore::error::{ExploreError, InvalidOptions};
 use crate::explore::findings::Findings;
 use crate::explore::reference::{WEIGHTS, state_bytes};
 use crate::explore::{Exploration, Found, Limits};
@@ -35,7 +36,7 @@ pub(crate) fn add_counterexamples(
     explored: &mut Exploration,
     limits: &Limits,
     observer: &mut dyn Observer,
-) -> Result<(), String> {
+) -> Result<(), ExploreError> {
     for first in std::mem::take(&mut explored.found) {
         let name = first.invariant.clone();
         let mut named = scenario.invariants.iter().filter(|invariant| invariant.name == name);
@@ -74,14 +75,15 @@ pub(super) fn distinct_counterexamples(
     max: usize,
     limits: &Limits,
     observer: &mut dyn Observer,
-) -> Result<(Vec<Found>, Option<String>), String> {
+) -> Result<(Vec<Found>, Option<String>), ExploreError> {
     scenario.validate()?;
-    scenario.require_property(invariant)?;
+    scenario.require_property(invariant).map_err(InvalidOptions)?;
     let kind = scenario.find_invariant(invariant).map(|found| found.kind());
     if kind == Some(InvariantKind::Temporal) {
-        return Err(format!(
+        let reason = format!(
             "`{invariant}` is a liveness property, of which exploration finds one counterexample"
-        ));
+        );
+        return Err(InvalidOptions(reason).into());
     }
     let prefix = replay::prefix(scenario)?;
     let mut distinct = DistinctCounterexamples { scenario, kinds: Vec::new(), found: Vec::new() };

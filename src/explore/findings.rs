@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::explore::coverage::Coverage;
+use crate::explore::error::ReachError;
 use crate::explore::known::KnownFilter;
 use crate::explore::liveness::LivenessFindings;
 use crate::explore::order::minimize_switches;
@@ -17,7 +18,7 @@ use crate::recovery::interned::InternedParts;
 use crate::recovery::{OriginVisitor, Recovery};
 use crate::scenario::facts::{Facts, Note, StopReason};
 use crate::scenario::verdict::{Evidence, Omission};
-use crate::scenario::{Bound, DETERMINISTIC, Scope, Violation};
+use crate::scenario::{Bound, DETERMINISTIC, InvalidScenario, Scope, Violation};
 use crate::system::convergence::{ConvergenceCheck, receivers};
 use crate::system::starts::{check_start_count, initial_step_count};
 use crate::system::untested::{
@@ -25,10 +26,14 @@ use crate::system::untested::{
 };
 use crate::system::untyped::{AnyInvariant, AnyScenario, AnyStep};
 use crate::system::{CheckedBy, Observations, SearchState, Unaccepted, replay};
+use crate::util::errors::Stopped;
 use crate::util::words::{pluralize, to_strings};
 
 /// A breadth-first search of one scenario.
 pub(super) trait Search<'a>: Sized {
+    /// Why it has no result: a [`Fallback`](super::error::Fallback), unless it suits every scenario.
+    type Error: From<InvalidScenario>;
+
     /// Whether initial states cost it so much more than others that they have their own limit.
     const LIMITS_STARTS: bool = true;
 
@@ -40,7 +45,7 @@ pub(super) trait Search<'a>: Sized {
         scenario: &'a AnyScenario,
         limits: &'a Limits,
         path: &[AnyStep],
-    ) -> Result<Self, String>;
+    ) -> Result<Self, Self::Error>;
     /// Searches until the waypoint with index `waypoint`, or to the end.
     ///
     /// # Errors
@@ -49,7 +54,7 @@ pub(super) trait Search<'a>: Sized {
         &mut self,
         observer: &mut dyn Observer,
         waypoint: Option<usize>,
-    ) -> Result<SearchEnd, String>;
+    ) -> Result<SearchEnd, Self::Error>;
     /// Returns the steps from the start of the search to a state.
     fn trace_to(&self, state: usize) -> Vec<AnyStep>;
     /// Returns the number of states.
@@ -60,13 +65,13 @@ pub(super) trait Search<'a>: Sized {
     ///
     /// # Errors
     /// Fails if the states are no longer available, or if `visit` fails.
-    fn for_each_world(&self, visit: &mut OriginVisitor<'_>) -> Result<(), String>;
+    fn for_each_world(&self, visit: &mut OriginVisitor<'_>) -> Result<(), Stopped>;
     /// Proves that the result of a recovery search also holds for the states that symmetry
     /// reduction left out.
     ///
     /// # Errors
     /// Returns the reason why the proof failed.
-    fn prove_recovery_symmetric(&self, _: &mut Recovery<'_>) -> Result<(), String> {
+    fn prove_recovery_symmetric(&self, _: &mut Recovery<'_>) -> Result<(), Self::Error> {
         Ok(())
     }
     /// Returns the messages that it discarded as obsolete, by their numbers in a recovery search.
@@ -381,20 +386,20 @@ pub(super) fn explore_via_waypoints<'a, S: Search<'a>>(
     scenario: &'a AnyScenario,
     limits: &'a Limits,
     observer: &mut dyn Observer,
-) -> Result<Exploration, String> {
+) -> Result<Exploration, S::Error> {
     explore_with_search(scenario, limits, observer, &|path| S::begin(scenario, limits, path))
 }
 
 /// Creates the search that begins after these steps.
-type Begin<'b, S> = dyn Fn(&[AnyStep]) -> Result<S, String> + 'b;
+type Begin<'b, S, E> = dyn Fn(&[AnyStep]) -> Result<S, E> + 'b;
 
 /// Like [`explore_via_waypoints`], but `begin` creates the search after the last waypoint.
 pub(super) fn explore_with_search<'a, S: Search<'a>>(
     scenario: &'a AnyScenario,
     limits: &'a Limits,
     observer: &mut dyn Observer,
-    begin: &Begin<'_, S>,
-) -> Result<Exploration, String> {
+    begin: &Begin<'_, S, S::Error>,
+) -> Result<Exploration, S::Error> {
     let WaypointProgress { path, waypoints, missed } =
         visit_waypoints::<S>(scenario, limits, observer)?;
     if let Some((search, ended)) = missed {
@@ -424,7 +429,7 @@ pub(super) fn path<'a, S: Search<'a>>(
     scenario: &'a AnyScenario,
     limits: &'a Limits,
     observer: &mut dyn Observer,
-) -> Result<Result<Vec<AnyStep>, String>, String> {
+) -> Result<Result<Vec<AnyStep>, ReachError>, S::Error> {
     let progress = visit_waypoints::<S>(scenario, limits, observer)?;
     Ok(match progress.missed {
         None => Ok(progress.path),
@@ -440,7 +445,7 @@ pub(super) fn path<'a, S: Search<'a>>(
                 (path, progress.waypoints),
                 observer,
             );
-            Err(report.verdict.to_string())
+            Err(ReachError::NotReached(report.verdict.to_string()))
         }
     })
 }
@@ -460,7 +465,7 @@ fn visit_waypoints<'a, S: Search<'a>>(
     scenario: &'a AnyScenario,
     limits: &'a Limits,
     observer: &mut dyn Observer,
-) -> Result<WaypointProgress<S>, String> {
+) -> Result<WaypointProgress<S>, S::Error> {
     if S::LIMITS_STARTS {
         check_start_count(scenario)?;
     }

@@ -11,6 +11,7 @@ use std::time::Duration;
 use splitbrain_invariants::interrupt::Interrupt;
 
 use crate::explore::Exploration;
+use crate::explore::error::ExploreError;
 use crate::explore::paused::TAKEN_OVER;
 use crate::observer::{DiskUse, GRACE, Observer, Progress};
 use crate::scenario::verdict::{Evidence, Omission};
@@ -20,8 +21,8 @@ use crate::util::words::pluralize;
 /// reported.
 pub(super) fn or_interrupted(
     observer: &mut dyn Observer,
-    search: impl FnOnce(&mut dyn Observer) -> Result<Exploration, String>,
-) -> Result<Exploration, String> {
+    search: impl FnOnce(&mut dyn Observer) -> Result<Exploration, ExploreError>,
+) -> Result<Exploration, ExploreError> {
     let overdue = observer.interrupt(GRACE);
     let stopping = Arc::new(AtomicBool::new(false));
     let states = 0;

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use crate::explore::Peers;
+use crate::explore::error::InvalidOptions;
 use crate::protocol::Protocol;
 use crate::scenario::facts::StopReason;
 
@@ -127,12 +128,12 @@ impl Fingerprint {
     /// Returns the fingerprint with the given number of bits.
     ///
     /// # Errors
-    /// Returns an error message unless `bits` is 64 or 128.
-    pub fn of(bits: u32) -> Result<Fingerprint, String> {
+    /// Returns an error unless `bits` is 64 or 128.
+    pub fn of(bits: u32) -> Result<Fingerprint, InvalidOptions> {
         match bits {
             64 => Ok(Fingerprint::BITS_64),
             128 => Ok(Fingerprint::BITS_128),
-            other => Err(format!("fingerprints have 64 bits or 128, not {other}")),
+            other => Err(InvalidOptions(format!("fingerprints have 64 bits or 128, not {other}"))),
         }
     }
 

@@ -17,6 +17,7 @@
 
 pub mod coverage;
 mod distinct;
+mod error;
 mod estimate;
 mod findings;
 mod interrupted;
@@ -58,6 +59,7 @@ use crate::system::untyped::{AnyScenario, typed_steps};
 pub(crate) use distinct::add_counterexamples;
 pub(crate) use reduction::reducible_part;
 
+pub use error::{ExploreError, InvalidOptions, ReachError};
 pub use estimate::estimate;
 pub use limits::{Fingerprint, Limits};
 pub use options::ExploreOptions;
@@ -73,7 +75,7 @@ pub use results::{Exploration, Found, ObsoleteMessages, SearchStats, Symmetry};
 /// fingerprint. The verdict then gives the probability that a state was missed.
 ///
 /// # Errors
-/// Returns an error message if:
+/// Returns an error if:
 ///
 /// - the scenario is invalid, or its prefix cannot happen;
 /// - [`Limits::only`] names an invariant that the scenario does not have;
@@ -84,7 +86,7 @@ pub fn explore<P: Protocol>(
     scenario: &Scenario<P>,
     limits: &Limits,
     observer: &mut dyn Observer,
-) -> Result<Exploration<P>, String> {
+) -> Result<Exploration<P>, ExploreError> {
     ExploreOptions::from(limits.clone()).explore(scenario, observer)
 }
 
@@ -94,11 +96,11 @@ fn explore_erased(
     limits: &Limits,
     reduce: bool,
     observer: &mut dyn Observer,
-) -> Result<Exploration, String> {
+) -> Result<Exploration, ExploreError> {
     if let Some(only) = &limits.only {
-        scenario.require_property(only)?;
+        scenario.require_property(only).map_err(InvalidOptions)?;
     }
-    scenario.nodes_named(&limits.symmetric)?;
+    scenario.nodes_named(&limits.symmetric).map_err(InvalidOptions)?;
 
     let limits = &known::restrict(limits.for_protocol(&scenario.protocol), scenario);
     if !reduce && reduction::qualify(scenario, limits).is_ok() {
@@ -148,14 +150,14 @@ fn run_best_search(
     limits: &Limits,
     reduce: bool,
     observer: &mut dyn Observer,
-) -> Result<Exploration, String> {
+) -> Result<Exploration, ExploreError> {
     // After an error here, the general search takes over.
     if transition_search::is_used(scenario, limits)
         && let Ok(mut explored) =
             explore_via_waypoints::<TransitionSearch<'_>>(scenario, limits, observer)
     {
         if reduce && let Err(reason) = reduction::qualify(scenario, limits) {
-            explored.set_reduction(Reduction::NotApplied(reason));
+            explored.set_reduction(Reduction::NotApplied(reason.to_string()));
         }
         return Ok(explored);
     }
@@ -172,7 +174,7 @@ fn packed_search(
     limits: &Limits,
     reduce: bool,
     observer: &mut dyn Observer,
-) -> Result<Exploration, String> {
+) -> Result<Exploration, ExploreError> {
     let search = if reduce { reduction::explore } else { packed::explore };
     let mut explored = search(scenario, limits, observer)?;
 
@@ -198,13 +200,13 @@ fn packed_search(
 /// The path from each waypoint to the next is a shortest one, but the whole run need not be.
 ///
 /// # Errors
-/// Returns an error message if the scenario is invalid or a waypoint is not reached.
+/// Returns an error if the scenario is invalid or a waypoint is not reached.
 #[doc(alias = "path")]
 pub fn path_to<P: Protocol>(
     scenario: &Scenario<P>,
     limits: &Limits,
     observer: &mut dyn Observer,
-) -> Result<Vec<Step<P>>, String> {
+) -> Result<Vec<Step<P>>, ReachError> {
     let limits = &limits.for_protocol(&scenario.protocol);
     Ok(typed_steps(&packed::path(&scenario.erased(), limits, observer)?))
 }
@@ -215,7 +217,7 @@ pub fn path_to<P: Protocol>(
 /// Invariants are not checked.
 ///
 /// # Errors
-/// Returns an error message if the scenario is invalid, has no such goal, or does not reach it
+/// Returns an error if the scenario is invalid, has no such goal, or does not reach it
 /// within its bounds and `limits`.
 #[doc(alias = "witness")]
 pub fn reach<P: Protocol>(
@@ -223,7 +225,7 @@ pub fn reach<P: Protocol>(
     goal: &str,
     limits: &Limits,
     observer: &mut dyn Observer,
-) -> Result<Vec<Step<P>>, String> {
+) -> Result<Vec<Step<P>>, ReachError> {
     let limits = limits.for_auxiliary_search();
     let mut search = |derived| explore_erased(&derived, &limits, false, observer);
     Ok(typed_steps(&reach::reach(&scenario.erased(), goal, &mut search)?))
@@ -238,7 +240,7 @@ pub fn reach<P: Protocol>(
 /// The search stores whole states, like [`reference`](mod@reference), and stops at `limits`.
 ///
 /// # Errors
-/// Returns an error message if the scenario is invalid or has no such invariant.
+/// Returns an error if the scenario is invalid or has no such invariant.
 #[doc(alias = "counterexamples")]
 pub fn distinct_counterexamples<P: Protocol>(
     scenario: &Scenario<P>,
@@ -246,7 +248,7 @@ pub fn distinct_counterexamples<P: Protocol>(
     max: usize,
     limits: &Limits,
     observer: &mut dyn Observer,
-) -> Result<Vec<Found<P>>, String> {
+) -> Result<Vec<Found<P>>, ExploreError> {
     let (found, _) = distinct::distinct_counterexamples(
         &scenario.erased(),
         invariant,

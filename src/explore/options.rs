@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use crate::explore::error::ExploreError;
 use crate::explore::{Exploration, Fingerprint, Limits, broken_prefix, explore_erased};
 use crate::observer::Observer;
 use crate::protocol::Protocol;
@@ -177,7 +178,7 @@ impl ExploreOptions {
         &self,
         scenario: &Scenario<P>,
         observer: &mut dyn Observer,
-    ) -> Result<Exploration<P>, String> {
+    ) -> Result<Exploration<P>, ExploreError> {
         let scenario = scenario.erased();
         let explored =
             explore_erased(&scenario, &self.limits, self.reduce, observer).or_else(|error| {

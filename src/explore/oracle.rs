@@ -17,6 +17,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use stateright::{Checker, Model, Property};
 
 use crate::protocol::{Protocol, Step};
+use crate::scenario::InvalidScenario;
 use crate::scenario::Scenario;
 use crate::system::{SearchState, Start, replay};
 
@@ -37,15 +38,15 @@ impl<P: Protocol> Oracle<P> {
     /// system.
     ///
     /// # Errors
-    /// Returns an error message if the scenario is invalid, its prefix cannot happen, or it has a
+    /// Returns an error if the scenario is invalid, its prefix cannot happen, or it has a
     /// [liveness property](Scenario::temporal).
-    pub fn new(scenario: Scenario<P>) -> Result<Oracle<P>, String> {
+    pub fn new(scenario: Scenario<P>) -> Result<Oracle<P>, InvalidScenario> {
         scenario.validate()?;
         if let Some(name) = scenario.temporal_names(None).first() {
-            return Err(format!(
+            return Err(InvalidScenario(format!(
                 "Stateright cannot check the liveness property `{name}`, because it has no \
                  fairness: remove the property from the scenario"
-            ));
+            )));
         }
         replay::prefix(&scenario.erased())?;
         let violated = scenario.depth.map(|_| Arc::default());
@@ -119,8 +120,8 @@ pub struct OracleCounts {
 /// Searches a scenario with Stateright's breadth-first checker.
 ///
 /// # Errors
-/// Returns an error message if the scenario is invalid.
-pub fn count<P: Protocol>(scenario: Scenario<P>) -> Result<OracleCounts, String> {
+/// Returns an error if the scenario is invalid.
+pub fn count<P: Protocol>(scenario: Scenario<P>) -> Result<OracleCounts, InvalidScenario> {
     let depth = scenario.depth;
     let oracle = Oracle::new(scenario)?;
     let violated = oracle.violated.clone();
@@ -198,11 +199,11 @@ impl<P: Protocol> Model for Bounded<P> {
 /// ends. With a depth bound, a state counts once for each depth at which it is reached.
 ///
 /// # Errors
-/// Returns an error message if the scenario is invalid.
+/// Returns an error if the scenario is invalid.
 pub fn serve<P: Protocol>(
     scenario: Scenario<P>,
     address: std::net::SocketAddr,
-) -> Result<(), String> {
+) -> Result<(), InvalidScenario> {
     Bounded(Oracle::new(scenario)?).checker().serve(address);
     Ok(())
 }

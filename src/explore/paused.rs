@@ -12,6 +12,7 @@ use std::time::Duration;
 use splitbrain_invariants::interrupt::{Interrupt, abandon};
 
 use crate::explore::Exploration;
+use crate::explore::error::ExploreError;
 use crate::observer::{GRACE, Observer, Progress};
 use crate::util::parallel::STACK_BYTES;
 
@@ -142,7 +143,7 @@ impl Observer for Pausing {
 }
 
 /// The result of a search, or the reason for which it cannot start.
-type SearchResult = Result<Exploration, String>;
+type SearchResult = Result<Exploration, ExploreError>;
 
 /// The operating system has refused the thread of a search.
 #[derive(Debug, thiserror::Error)]

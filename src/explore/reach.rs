@@ -7,6 +7,7 @@ use std::hash::Hasher;
 use std::sync::Arc;
 
 use crate::explore::Exploration;
+use crate::explore::error::{ExploreError, ReachError};
 use crate::invariants::{InvariantResult, violated};
 use crate::scenario::Scope;
 use crate::scenario::invariant::{Goal, GoalCondition, Monitor, Observed, ObservedFn};
@@ -20,8 +21,8 @@ use crate::util::names::choose_among;
 pub(super) fn reach(
     scenario: &AnyScenario,
     goal: &str,
-    search: &mut dyn FnMut(AnyScenario) -> Result<Exploration, String>,
-) -> Result<Vec<AnyStep>, String> {
+    search: &mut dyn FnMut(AnyScenario) -> Result<Exploration, ExploreError>,
+) -> Result<Vec<AnyStep>, ReachError> {
     let derived = with_goal_as_invariant(scenario, goal)?;
     let goal = find_goal(scenario, goal)?;
     if let Some((_, prefix)) = &derived.prefix
@@ -34,7 +35,7 @@ pub(super) fn reach(
     let run = explored.found.into_iter().find(|found| found.invariant == goal.name);
     run.filter(|found| found.reason == goal.sentence)
         .map(|found| with_early_crash(&derived, goal, found.trace))
-        .ok_or_else(|| format!("it was not reached ({})", explored.verdict))
+        .ok_or_else(|| ReachError::NotReached(format!("it was not reached ({})", explored.verdict)))
 }
 
 /// Returns the scenario whose only property is that `goal` is not reached.
@@ -44,7 +45,7 @@ pub(super) fn reach(
 pub(crate) fn with_goal_as_invariant(
     scenario: &AnyScenario,
     goal: &str,
-) -> Result<AnyScenario, String> {
+) -> Result<AnyScenario, ReachError> {
     let mut derived = AnyScenario { goals: Vec::new(), ..scenario.clone() };
     derived.retain_invariants(|_| false);
     derived.invariants.push(unreached_invariant(&scenario.protocol, find_goal(scenario, goal)?));
@@ -53,10 +54,10 @@ pub(crate) fn with_goal_as_invariant(
     Ok(derived)
 }
 
-fn find_goal<'s>(scenario: &'s AnyScenario, name: &str) -> Result<&'s Goal<AnyProtocol>, String> {
+fn find_goal<'s>(scenario: &'s AnyScenario, name: &str) -> Result<&'s Goal<AnyProtocol>, ReachError> {
     scenario.goals.iter().find(|goal| goal.name == name).ok_or_else(|| {
         let names = Vec::from_iter(scenario.goals.iter().map(|goal| goal.name));
-        format!("it has no goal `{name}`; {}", choose_among(&names, name))
+        ReachError::UnknownGoal(format!("it has no goal `{name}`; {}", choose_among(&names, name)))
     })
 }
 

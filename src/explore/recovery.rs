@@ -22,6 +22,7 @@ use crate::scenario::verdict::Omission;
 use crate::system::search_state::initial_monitors;
 use crate::system::untyped::{AnyInvariant, AnyScenario, AnyStep};
 use crate::system::{SearchState, Start};
+use crate::util::errors::Stopped;
 
 /// The [work](Observer::worked) of a state of the recovery search.
 const STATE_WORK: u64 = 20;
@@ -67,14 +68,14 @@ pub(super) struct RecoveryResults {
 ///
 /// # Errors
 /// Fails if the main search used a symmetry that does not hold after faults stop.
-pub(super) fn check_recovery<'a>(
+pub(super) fn check_recovery<'a, S: Search<'a>>(
     scenario: &AnyScenario,
     limits: &Limits,
-    search: &impl Search<'a>,
+    search: &S,
     prefix: &[AnyStep],
     ended: &SearchEnd,
     observer: &mut dyn Observer,
-) -> Result<RecoveryResults, String> {
+) -> Result<RecoveryResults, S::Error> {
     let mut results = RecoveryResults::default();
     if !matches!(ended, SearchEnd::Exhausted) {
         return Ok(results);
@@ -140,7 +141,7 @@ struct Case<'c, S> {
 impl<'a, S: Search<'a>> Case<'_, S> {
     /// Checks the invariant under one combination of cuts. Returns the most timeouts that recovery
     /// takes, or adds to the results why it does not pass.
-    fn check(&mut self, cuts: Cuts, observer: &mut dyn Observer) -> Result<Option<u32>, String> {
+    fn check(&mut self, cuts: Cuts, observer: &mut dyn Observer) -> Result<Option<u32>, S::Error> {
         let Case { scenario, limits, search, prefix, invariant, .. } = *self;
         let name = invariant.name;
         let batching = Batching { threads: limits.threads, is_forced: limits.force_parallel };
@@ -336,7 +337,7 @@ impl<'a, S: Search<'a>> Witnesses<'_, S> {
         &self,
         recovery: &mut Recovery<'_>,
         start: usize,
-    ) -> Result<Option<Witness>, String> {
+    ) -> Result<Option<Witness>, S::Error> {
         let replay = |start: usize| {
             let name = Some(self.invariant.name);
             let (failure, _) = self.state(start).recovery_violation(self.scenario, name)?;
@@ -388,7 +389,7 @@ fn opens_within_constraint<'a>(
         for step in state.acts(scenario, &mut BTreeSet::new()) {
             state.outcomes(scenario, &step, &mut out, |_, next, _| opens |= has_opened(&next));
         }
-        if opens { Err(String::new()) } else { Ok(()) }
+        if opens { Err(Stopped::BY_VISITOR) } else { Ok(()) }
     });
     opens
 }

@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use indexmap::IndexSet;
 use rustc_hash::FxBuildHasher;
 
+use crate::explore::error::{ExploreError, ReachError};
 use crate::explore::findings::{
     self, Findings, Parent, Search, SearchEnd, Weights, explore_via_waypoints,
 };
@@ -15,11 +16,13 @@ use crate::explore::{Exploration, Limits, SearchStats, timer_order};
 use crate::observer::Observer;
 use crate::protocol::{Chooser, ClientId, Protocol, Step};
 use crate::recovery::{Origin, OriginVisitor};
+use crate::scenario::InvalidScenario;
 use crate::scenario::{Bound, DETERMINISTIC, Scenario, Violation};
 use crate::system::untyped::{AnyNode, AnyOutbox, AnyProtocol, AnyScenario, AnyStep, typed_steps};
 use crate::system::{
     Answer, LastStep, Observations, SearchState, Start, Unaccepted, UnchangedMonitors,
 };
+use crate::util::errors::Stopped;
 
 /// Each transition copies a global state, which outweighs all else.
 pub(super) const WEIGHTS: Weights = Weights { transition: 20, state: 0 };
@@ -30,18 +33,18 @@ pub(super) const WEIGHTS: Weights = Weights { transition: 20, state: 0 };
 /// exactly.
 ///
 /// # Errors
-/// Returns an error message if the scenario is invalid or its prefix cannot happen.
+/// Returns an error if the scenario is invalid or its prefix cannot happen.
 pub fn explore<P: Protocol>(
     scenario: &Scenario<P>,
     limits: &Limits,
     observer: &mut dyn Observer,
-) -> Result<Exploration<P>, String> {
+) -> Result<Exploration<P>, ExploreError> {
     let explored = timer_order::explore(
         &scenario.erased(),
         limits,
         observer,
         &|scenario, limits, observer| {
-            explore_via_waypoints::<ReferenceSearch<'_>>(scenario, limits, observer)
+            Ok(explore_via_waypoints::<ReferenceSearch<'_>>(scenario, limits, observer)?)
         },
     )?;
     Ok(explored.map_steps(typed_steps))
@@ -50,13 +53,14 @@ pub fn explore<P: Protocol>(
 /// Like [`path_to`](super::path_to), but uses the reference search.
 ///
 /// # Errors
-/// Returns an error message if the scenario is invalid or a waypoint is not reached.
+/// Returns an error if the scenario is invalid or a waypoint is not reached.
 pub fn path_to<P: Protocol>(
     scenario: &Scenario<P>,
     limits: &Limits,
     observer: &mut dyn Observer,
-) -> Result<Vec<Step<P>>, String> {
-    let path = findings::path::<ReferenceSearch<'_>>(&scenario.erased(), limits, observer)??;
+) -> Result<Vec<Step<P>>, ReachError> {
+    let path = findings::path::<ReferenceSearch<'_>>(&scenario.erased(), limits, observer)
+        .map_err(ExploreError::from)??;
     Ok(typed_steps(&path))
 }
 
@@ -77,11 +81,13 @@ struct ReferenceSearch<'a> {
 }
 
 impl<'a> Search<'a> for ReferenceSearch<'a> {
+    type Error = InvalidScenario;
+
     fn begin(
         scenario: &'a AnyScenario,
         limits: &'a Limits,
         prefix: &[AnyStep],
-    ) -> Result<Self, String> {
+    ) -> Result<Self, InvalidScenario> {
         let mut search = ReferenceSearch {
             scenario,
             limits,
@@ -115,7 +121,7 @@ impl<'a> Search<'a> for ReferenceSearch<'a> {
         &mut self,
         observer: &mut dyn Observer,
         waypoint: Option<usize>,
-    ) -> Result<SearchEnd, String> {
+    ) -> Result<SearchEnd, InvalidScenario> {
         let mut out = self.scenario.outbox();
         let mut index = 0;
         while index < self.states.len() {
@@ -187,7 +193,7 @@ impl<'a> Search<'a> for ReferenceSearch<'a> {
         self.states.len() * (state_bytes(self.scenario) + size_of::<Parent>())
     }
 
-    fn for_each_world(&self, visit: &mut OriginVisitor<'_>) -> Result<(), String> {
+    fn for_each_world(&self, visit: &mut OriginVisitor<'_>) -> Result<(), Stopped> {
         for (number, state) in self.states.iter().enumerate() {
             if state.panicked.is_none() {
                 visit((number, self.findings.depth_of(number)), Origin::State(state))?;

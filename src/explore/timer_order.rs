@@ -3,6 +3,7 @@
 //! A pass under every order is stronger, and its search has fewer kinds of local state. So that one
 //! comes first, and gives the counts.
 
+use crate::explore::error::ExploreError;
 use crate::explore::{Exploration, Found, Limits};
 use crate::observer::Observer;
 use crate::scenario::InvariantKind;
@@ -14,7 +15,7 @@ use crate::system::untyped::AnyScenario;
 
 /// Explores a scenario as it is.
 type SearchFn<'s> =
-    dyn Fn(&AnyScenario, &Limits, &mut dyn Observer) -> Result<Exploration, String> + 's;
+    dyn Fn(&AnyScenario, &Limits, &mut dyn Observer) -> Result<Exploration, ExploreError> + 's;
 
 /// Runs `search` under every order of timers, and again for the invariants that this leaves open.
 pub(super) fn explore(
@@ -22,7 +23,7 @@ pub(super) fn explore(
     limits: &Limits,
     observer: &mut dyn Observer,
     search: &SearchFn<'_>,
-) -> Result<Exploration, String> {
+) -> Result<Exploration, ExploreError> {
     if scenario.timer_order != OrderUse::Observed || !scenario.tracks_order() {
         return search(scenario, limits, observer);
     }
@@ -78,7 +79,7 @@ fn search_in_order(
     limits: &Limits,
     observer: &mut dyn Observer,
     search: &SearchFn<'_>,
-) -> Result<Exploration, String> {
+) -> Result<Exploration, ExploreError> {
     let mut ordered = AnyScenario { timer_order: OrderUse::Enforced, ..scenario.clone() };
     // A violation of `converges` may have hidden one of safety, and this search may never end.
     let kinds = names.iter().filter_map(|name| Some(scenario.find_invariant(name)?.kind()));

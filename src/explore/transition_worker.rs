@@ -1,5 +1,6 @@
 //! What one thread of the search for transition systems does with a state and its successors.
 
+use crate::explore::error::Fallback;
 use crate::explore::mapped_steps::MappedSteps;
 use crate::protocol::node::try_user_code;
 use crate::protocol::watchdog::{Call, Cause};
@@ -55,12 +56,16 @@ impl<'a> TransitionWorker<'a> {
 
     /// Computes the successors of a state and returns their number. Fails if another search must be
     /// used.
-    pub(super) fn expand(&mut self, stored: &StoredStates, index: usize) -> Result<usize, String> {
+    pub(super) fn expand(
+        &mut self,
+        stored: &StoredStates,
+        index: usize,
+    ) -> Result<usize, Fallback> {
         let _call =
             Call::begin(&self.scenario.protocol, (NodeId(0), NodeId(0)), Cause::Transitions, &());
-        Ok(try_user_code(|| self.expander.expand(stored, index))
-            .map_err(|panic| panic.message)?
-            .ok_or(IMPURE)?)
+        try_user_code(|| self.expander.expand(stored, index))
+            .map_err(|panic| Fallback::Unsupported(panic.message))?
+            .ok_or_else(|| Fallback::unsupported(IMPURE))
     }
 
     /// Returns the number of a successor, if it is stored and not among the first `outside` states.
@@ -80,7 +85,7 @@ impl<'a> TransitionWorker<'a> {
     }
 
     /// Makes a successor the state that is being checked, until [`leave`](Self::leave).
-    pub(super) fn enter_successor(&mut self, successor: usize) -> Result<(), String> {
+    pub(super) fn enter_successor(&mut self, successor: usize) -> Result<(), Fallback> {
         let node = self.current.world.nodes[0].make_mut().state.as_any_mut();
         if self.expander.swap_successor(successor, node) {
             self.borrowed = Some(successor);
@@ -104,7 +109,7 @@ impl<'a> TransitionWorker<'a> {
         list: &mut StateList,
         position: u32,
         check: impl FnOnce(&SearchState) -> T,
-    ) -> Result<T, String> {
+    ) -> Result<T, Fallback> {
         let node = self.current.world.nodes[0].make_mut().state.as_any_mut();
         let is_borrowed = self.expander.swap(list, position, node);
         if !is_borrowed {
@@ -119,16 +124,18 @@ impl<'a> TransitionWorker<'a> {
     }
 
     /// Calls [`list_actions`](Self::list_actions) if a check needs that.
-    pub(super) fn update_timers(&mut self) -> Result<(), String> {
+    pub(super) fn update_timers(&mut self) -> Result<(), Fallback> {
         if self.needs_timers { self.list_actions() } else { Ok(()) }
     }
 
     /// Sets the timers of the state that is being checked. Fails if `next` panics there, unless it
     /// is outside the state constraint.
-    pub(super) fn list_actions(&mut self) -> Result<(), String> {
+    pub(super) fn list_actions(&mut self) -> Result<(), Fallback> {
         let node = self.current.world.nodes[0].make_mut().state.as_any_mut();
         match try_user_code(|| self.expander.set_timers(node)) {
-            Err(panic) if self.scenario.includes(&self.current.world) => Err(panic.message),
+            Err(panic) if self.scenario.includes(&self.current.world) => {
+                Err(Fallback::Unsupported(panic.message))
+            }
             Ok(()) | Err(_) => Ok(()),
         }
     }

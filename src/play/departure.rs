@@ -18,7 +18,7 @@ impl Play {
                     "Without the bug {bug}, step {} of the trace ({}) cannot happen: {}.",
                     taken + 1,
                     describe_step(scenario, step, false),
-                    describe_refusal(scenario, step, &why.unwrap_or_default()),
+                    describe_refusal(scenario, step, &why.map(String::from).unwrap_or_default()),
                 )
             }
             None => format!("Without the bug {bug}, the trace ends in this state."),

@@ -14,6 +14,7 @@
 // the cluster run by itself.
 
 mod departure;
+mod error;
 mod export;
 pub(crate) mod live;
 pub(crate) mod long_run;
@@ -49,6 +50,7 @@ use crate::system::untyped::{AnyInvariant, AnyScenario, AnyStep, untyped_steps};
 use crate::system::{SearchState, Start};
 use crate::util::lists::distinct;
 
+pub use self::error::{NoPath, SaveError};
 pub use self::live::save_simulation;
 pub(crate) use self::long_run::RunWindow;
 pub use self::view::{
@@ -316,7 +318,7 @@ impl Play {
         target: &str,
         limits: &Limits,
         observer: &mut dyn Observer,
-    ) -> Result<FoundPath, String> {
+    ) -> Result<FoundPath, NoPath> {
         // The search starts after a prefix that consists of the path.
         let mut steps = Start::of_trace(&self.scenario, &self.start_steps).steps;
         steps.extend(self.decode(path).steps);
@@ -326,17 +328,18 @@ impl Play {
 
         if self.scenario.goals.iter().any(|goal| goal.name == target) {
             let steps = reach(&from, target, limits, observer)
-                .map_err(|reason| self.with_bounds(&reason))?;
+                .map_err(|error| NoPath(self.with_bounds(&error.to_string())))?;
             return Ok(FoundPath { way: encode(&steps), file: None });
         }
 
-        from.require_property(target)?;
+        from.require_property(target).map_err(NoPath)?;
         // Other invariants may already be violated, and a search cannot start in such a state.
         from.retain_invariants(|invariant| invariant.name == target);
         let limits = Limits { only: Some(target.to_string()), ..limits.clone() };
-        let mut explored = explore(&from, &limits, observer)?;
+        let mut explored =
+            explore(&from, &limits, observer).map_err(|error| NoPath(error.into()))?;
         let found = explored.found.drain(..).find(|found| found.invariant == target);
-        let found = found.ok_or_else(|| self.why_not_violated(&explored))?;
+        let found = found.ok_or_else(|| NoPath(self.why_not_violated(&explored)))?;
 
         // A path cannot show a violation of liveness, so that comes with a file.
         let property = self.scenario.find_invariant(target);

@@ -4,6 +4,8 @@ use std::fmt::{self, Debug};
 
 use serde::{Deserialize, Serialize};
 
+use crate::util::errors::ParseError;
+
 /// The id of a node, printed as `n0`, `n1`, … [`NodeId::at`] creates one from a `usize`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct NodeId(pub u8);
@@ -51,12 +53,12 @@ macro_rules! impl_id_format {
         }
 
         impl std::str::FromStr for $id {
-            type Err = String;
-            fn from_str(text: &str) -> Result<Self, String> {
+            type Err = ParseError;
+            fn from_str(text: &str) -> Result<Self, ParseError> {
                 text.strip_prefix($prefix)
                     .and_then(|number| number.parse().ok())
                     .map($id)
-                    .ok_or_else(|| format!(concat!("`{}` is not a ", $what), text))
+                    .ok_or_else(|| ParseError(format!(concat!("`{}` is not a ", $what), text)))
             }
         }
 

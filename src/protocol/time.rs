@@ -10,6 +10,7 @@ use std::str::FromStr;
 use serde::{Deserialize, Serialize};
 
 use crate::protocol::node::try_user_code;
+use crate::util::errors::ParseError;
 
 /// A duration of virtual time, in whole microseconds. [`Units`] lets you write `150.ms()`.
 #[doc(alias = "Duration")]
@@ -90,9 +91,11 @@ impl fmt::Display for Span {
 /// Parses a duration as flags and files spell it: `150ms`, `1.5s`, `1h30m` or `2 days`. Fractions of
 /// a microsecond are dropped.
 impl FromStr for Span {
-    type Err = String;
+    type Err = ParseError;
 
-    fn from_str(text: &str) -> Result<Span, String> {
+    fn from_str(text: &str) -> Result<Span, ParseError> {
+        const HOW: &str = "write a number and a unit (us, ms, s, m, h or d), such as 150ms or 1.5s";
+
         // humantime panics if the nanoseconds carry into the largest number of seconds.
         let parse = |text: &str| try_user_code(|| humantime::parse_duration(text)).ok()?.ok();
         // humantime refuses a fraction of an hour or a day that is not a whole number of seconds.
@@ -103,11 +106,11 @@ impl FromStr for Span {
         let time = scaled('h', 3_600)
             .or_else(|| scaled('d', 86_400))
             .or_else(|| parse(text))
-            .ok_or("write a number and a unit (us, ms, s, m, h or d), such as 150ms or 1.5s")?;
+            .ok_or_else(|| ParseError(HOW.to_string()))?;
         match u64::try_from(time.as_micros()) {
-            Ok(0) if !time.is_zero() => Err("it is shorter than a microsecond".into()),
+            Ok(0) if !time.is_zero() => Err(ParseError("it is shorter than a microsecond".into())),
             Ok(micros) => Ok(Span(micros)),
-            Err(_) => Err("it is too long".into()),
+            Err(_) => Err(ParseError("it is too long".into())),
         }
     }
 }

@@ -13,6 +13,7 @@ use crate::recovery::interned::{InFlightFate, Key, NodeAction};
 use crate::recovery::lookahead::{Lookups, StepLabel};
 use crate::recovery::tables::KeySet;
 use crate::recovery::{FIRST_ANALYSIS, Origins, RecoveryLimit, RecoverySize};
+use crate::util::errors::Stopped;
 
 /// The longest runs from a state to recovery.
 #[derive(Clone, Copy, Default)]
@@ -44,7 +45,7 @@ impl Longest {
 
 enum Stop {
     NeedsGraph,
-    Limit(String),
+    Limit(Stopped),
 }
 
 /// A state on the current path. The first frame instead has a batch of origins as its steps.
@@ -87,7 +88,7 @@ pub(super) fn longest_recovery(
     main_states: usize,
     origins: &Origins<'_>,
     limit: &mut RecoveryLimit<'_>,
-) -> Result<Option<u32>, String> {
+) -> Result<Option<u32>, Stopped> {
     graph.parts.terms.keeps_actual = true;
     let mut search = DepthFirst {
         visited: graph.worlds.empty_like(),
@@ -129,7 +130,7 @@ impl DepthFirst<'_, '_> {
             if count.is_multiple_of(4_096) && result.is_ok() {
                 result = self.check_size(limit);
             }
-            if result.is_ok() { Ok(()) } else { Err(String::new()) }
+            if result.is_ok() { Ok(()) } else { Err(Stopped::BY_VISITOR) }
         });
         result?;
         listed.map_err(Stop::Limit)?;
@@ -232,8 +233,7 @@ impl DepthFirst<'_, '_> {
         }
         let bytes = self.graph.size().bytes + self.visited.bytes();
         limit(RecoverySize { states: self.visited.len(), bytes })
-            .map(Stop::Limit)
-            .map_or(Ok(()), Err)
+            .map_or(Ok(()), |reason| Err(Stop::Limit(Stopped(reason))))
     }
 }
 

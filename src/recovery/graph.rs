@@ -24,6 +24,7 @@ use crate::recovery::{FIRST_ANALYSIS, Origin, Origins, RecoveryLimit, RecoverySi
 use crate::scenario::recovery::RecoveryConfig;
 use crate::scenario::{CheckResult, Reason};
 use crate::system::untyped::{AnyInvariant, AnyScenario};
+use crate::util::errors::Stopped;
 
 /// The target of a step, and whether a timer fires in it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -375,7 +376,7 @@ impl<'a> Graph<'a> {
         origins: &Origins<'_>,
         fate: InFlightFate,
         limit: &mut RecoveryLimit<'_>,
-    ) -> Result<(), String> {
+    ) -> Result<(), Stopped> {
         self.origins.clear();
         let mut batch = Lookups::default();
         let mut key = Key::new();
@@ -426,14 +427,16 @@ impl<'a> Graph<'a> {
         batch.truncate(0);
     }
 
-    fn check_size(&self, limit: &mut RecoveryLimit<'_>) -> Result<(), String> {
+    fn check_size(&self, limit: &mut RecoveryLimit<'_>) -> Result<(), Stopped> {
         if self.edges.len().max(self.worlds.len()) > CAPACITY
             || self.worlds.is_full()
             || self.inputs.is_full()
         {
-            return Err("the recovery search has more states than it can index".to_string());
+            return Err(Stopped(
+                "the recovery search has more states than it can index".to_string(),
+            ));
         }
-        limit(self.size()).map_or(Ok(()), Err)
+        limit(self.size()).map_or(Ok(()), |reason| Err(Stopped(reason)))
     }
 
     /// Whether no state is left to expand.
@@ -454,7 +457,7 @@ impl<'a> Graph<'a> {
         &mut self,
         count: usize,
         limit: &mut RecoveryLimit<'_>,
-    ) -> Result<(), String> {
+    ) -> Result<(), Stopped> {
         let end = self.expanded + count;
         let mut batch = Vec::new();
         let mut lookahead = Lookahead::default();

@@ -85,6 +85,7 @@ use crate::recovery::loops::Recoverability;
 use crate::recovery::sampling::{HandlerSamples, Sample, sample};
 use crate::recovery::timing::TimerModel;
 use crate::system::untyped::{AnyInvariant, AnyScenario};
+use crate::util::errors::Stopped;
 
 pub(crate) use from_state::{Undecided, sample_failure};
 pub(crate) use lasso::FailingRun;
@@ -135,10 +136,10 @@ pub(crate) struct RecoverySize {
 pub(crate) type RecoveryLimit<'l> = dyn FnMut(RecoverySize) -> Option<String> + 'l;
 
 /// Receives a state in which faults stop, with its number and its depth.
-pub(crate) type OriginVisitor<'s> = dyn FnMut((usize, u32), Origin<'_>) -> Result<(), String> + 's;
+pub(crate) type OriginVisitor<'s> = dyn FnMut((usize, u32), Origin<'_>) -> Result<(), Stopped> + 's;
 
 /// Visits the states in which faults stop, by increasing depth.
-pub(crate) type Origins<'o> = dyn Fn(&mut OriginVisitor<'_>) -> Result<(), String> + 'o;
+pub(crate) type Origins<'o> = dyn Fn(&mut OriginVisitor<'_>) -> Result<(), Stopped> + 'o;
 
 /// The result of a search from one state.
 enum OriginResult {

@@ -13,10 +13,11 @@ use crate::recovery::timing::TimerModel;
 use crate::recovery::{
     FIRST_ANALYSIS, Origin, OriginVisitor, Origins, Recovery, RecoveryLimit, RecoveryResult,
 };
+use crate::util::errors::Stopped;
 use crate::util::words::pluralize;
 
 /// The last case that was searched and its analysis, or why the search ended without an answer.
-type Searched = Result<(InFlightFate, Analysis), String>;
+type Searched = Result<(InFlightFate, Analysis), Stopped>;
 
 /// How many states each shortcut may have for each state from which it starts.
 const ORDERED_FACTOR: usize = 32;
@@ -34,7 +35,8 @@ impl Recovery<'_> {
         origins: &Origins<'_>,
         limit: &mut RecoveryLimit<'_>,
     ) -> RecoveryResult {
-        self.try_check(main_states, origins, limit).unwrap_or_else(RecoveryResult::Unknown)
+        self.try_check(main_states, origins, limit)
+            .unwrap_or_else(|Stopped(reason)| RecoveryResult::Unknown(reason))
     }
 
     /// Like [`check`](Self::check), but only for the runs in which timers keep their delays.
@@ -50,7 +52,7 @@ impl Recovery<'_> {
                 self.has_longer_runs = parts.has_deferred() || parts.may_starve();
                 self.result(&analysis)
             }
-            Err(reason) => RecoveryResult::Unknown(reason),
+            Err(Stopped(reason)) => RecoveryResult::Unknown(reason),
         }
     }
 
@@ -59,7 +61,7 @@ impl Recovery<'_> {
         main_states: usize,
         origins: &Origins<'_>,
         limit: &mut RecoveryLimit<'_>,
-    ) -> Result<RecoveryResult, String> {
+    ) -> Result<RecoveryResult, Stopped> {
         self.graph.parts.origins.are_exhaustive = true;
         // Tests that force batches compare the graph with the fast path.
         let is_forced = self.graph.batching.is_some_and(|batching| batching.is_forced);
@@ -136,7 +138,7 @@ impl Recovery<'_> {
         cases: &[InFlightFate],
         origins: &Origins<'_>,
         limit: &mut RecoveryLimit<'_>,
-    ) -> Result<Option<(InFlightFate, Analysis)>, String> {
+    ) -> Result<Option<(InFlightFate, Analysis)>, Stopped> {
         self.has_longer_runs = self.graph.forced.len() > 0;
         if !self.has_longer_runs || self.recovers_where_forced(limit)? {
             return Ok(None);
@@ -147,7 +149,7 @@ impl Recovery<'_> {
 
     /// Tries two shortcuts to a pass with exact delays. A run that the counts have ruled out passes
     /// through a state in which they mattered, so it is enough to recover from those.
-    fn recovers_where_forced(&mut self, limit: &mut RecoveryLimit<'_>) -> Result<bool, String> {
+    fn recovers_where_forced(&mut self, limit: &mut RecoveryLimit<'_>) -> Result<bool, Stopped> {
         let graph = &mut self.graph;
         let empty = graph.forced.empty_like();
         let forced = std::mem::replace(&mut graph.forced, empty);
@@ -243,7 +245,7 @@ impl Recovery<'_> {
         fate: InFlightFate,
         origins: &Origins<'_>,
         limit: &mut RecoveryLimit<'_>,
-    ) -> Result<Analysis, String> {
+    ) -> Result<Analysis, Stopped> {
         let graph = &mut self.graph;
         graph.set_origins(origins, fate, limit)?;
         loop {

@@ -8,6 +8,7 @@ use crate::protocol::connections::{
 use crate::protocol::{
     Act, Connections, Envelope, InFlightRef, Links, Mailbox, Node, NodeId, Protocol, World,
 };
+use crate::scenario::InvalidScenario;
 use crate::scenario::invariant::nodes_in;
 use crate::scenario::{Faults, Scenario, TimerBound, TimerRule, Timers};
 
@@ -297,14 +298,14 @@ impl<P: Protocol> Scenario<P> {
     }
 
     /// Returns an error that names the `work` if the scenario has connections.
-    pub(crate) fn refuse_connections(&self, work: &str) -> Result<(), String> {
+    pub(crate) fn refuse_connections(&self, work: &str) -> Result<(), InvalidScenario> {
         if self.has_connections() {
-            return Err(format!(
+            return Err(InvalidScenario(format!(
                 "{work} cannot be combined with `{}`, because a real program does not show the \
                  steps of its connections: use `Links::Unordered` with `drops`, whose runs include \
                  those of TCP",
                 self.connections_method()
-            ));
+            )));
         }
         Ok(())
     }

@@ -103,6 +103,7 @@ use crate::util::scan::{Id, with_names};
 
 pub(crate) use rules::{ClientScript, ConstraintPredicate, StateConstraint, TimingAssumption};
 pub use rules::{Clocks, TimerRule, Timers, To, Waypoint};
+pub use validate::InvalidScenario;
 
 /// Which rules of its scenario a replayed step must obey: the input guards, the bound on clock skew,
 /// the nodes that may crash, and the timing assumptions. After faults stop, they all apply.
@@ -449,18 +450,21 @@ impl<P: Protocol> Scenario<P> {
     /// Checks that the settings are consistent.
     ///
     /// # Errors
-    /// An error message that names the problem and how to fix it.
-    pub fn validate(&self) -> Result<(), String> {
-        self.check_no_byzantine_inputs()?;
-        self.check_connections()?;
-        self.check_cuts()?;
-        self.check_node_ids()?;
-        self.check_client_count()?;
-        self.check_clocks()?;
-        self.check_stability()?;
-        self.check_initial_states()?;
-        self.check_set_links()?;
-        self.check_recovery_phase()?;
-        self.check_unique_names()
+    /// The error names the first problem, and says how to fix it.
+    pub fn validate(&self) -> Result<(), InvalidScenario> {
+        let checks = [
+            Self::check_no_byzantine_inputs,
+            Self::check_connections,
+            Self::check_cuts,
+            Self::check_node_ids,
+            Self::check_client_count,
+            Self::check_clocks,
+            Self::check_stability,
+            Self::check_initial_states,
+            Self::check_set_links,
+            Self::check_recovery_phase,
+            Self::check_unique_names,
+        ];
+        checks.iter().try_for_each(|check| check(self)).map_err(InvalidScenario)
     }
 }

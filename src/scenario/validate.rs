@@ -1,10 +1,19 @@
-//! The parts of [`Scenario::validate`]. Each error is a message for the user.
+//! The parts of [`Scenario::validate`], and its error. Each part returns the message of that error.
 
 use crate::protocol::node::{catch_without_poll, in_user_code};
 use crate::protocol::{Links, NodeId, Protocol, Span};
 use crate::scenario::clients::MAX_CLIENTS;
 use crate::scenario::{InvariantKind, Scenario};
+use crate::util::errors::converts_to_string;
 use crate::util::lists::SharedSort;
+
+/// A scenario cannot be checked: its settings are inconsistent, its prefix cannot happen, or an
+/// engine does not support it. The message says how to fix that.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[error("{0}")]
+pub struct InvalidScenario(pub(crate) String);
+
+converts_to_string!(InvalidScenario);
 
 impl<P: Protocol> Scenario<P> {
     pub(super) fn check_node_ids(&self) -> Result<(), String> {

@@ -31,6 +31,7 @@
 mod allowed;
 pub(crate) mod costly;
 mod edits;
+mod error;
 pub(crate) mod faults;
 pub(crate) mod fix_status;
 pub(crate) mod kind;
@@ -50,6 +51,7 @@ pub(crate) mod undecided;
 mod values;
 mod windows;
 
+pub use error::ShrinkError;
 pub use fix_status::FixStatus;
 pub use run::ShrunkRun;
 pub(crate) use trace::{Source, shrink_trace};
@@ -231,7 +233,7 @@ pub fn shrink<P: Protocol>(
     origin: Option<&Origin>,
     effort: Effort,
     observer: &mut dyn Observer,
-) -> Result<Shrunk<P>, String> {
+) -> Result<Shrunk<P>, ShrinkError> {
     let erased = scenario.erased();
     let trace = untyped_steps(trace);
     let source = origin.map_or(Source::Other, Source::Run);
@@ -253,7 +255,7 @@ pub fn shrink_run<P: Protocol>(
     invariant: &str,
     effort: Effort,
     observer: &mut dyn Observer,
-) -> Result<ShrunkRun<P>, String> {
+) -> Result<ShrunkRun<P>, ShrinkError> {
     let shrunk = run::shrink(&scenario.erased(), origin, invariant, &[], effort, observer)?;
     Ok(shrunk.typed(scenario))
 }

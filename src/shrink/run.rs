@@ -12,6 +12,7 @@ use crate::observer::{GRACE, Observer};
 use crate::protocol::{Protocol, Span};
 use crate::scenario::audit::KnownViolation;
 use crate::scenario::{Scenario, Violation};
+use crate::shrink::ShrinkError;
 use crate::shrink::{EarlyStop, Effort, Minimality, Origin, Shrinkable, Shrinker, Stage, costly};
 use crate::simulate::{Failure, Plan, PlanTree, Rerun, RunId, RunKey, StallKind, TimedFault};
 use crate::system::untyped::{AnyProtocol, AnyScenario};
@@ -43,13 +44,17 @@ pub(crate) fn shrink(
     known: &[KnownViolation],
     effort: Effort,
     observer: &mut dyn Observer,
-) -> Result<ShrunkRun, String> {
+) -> Result<ShrunkRun, ShrinkError> {
     let Origin { seed, run, plan } = origin;
     let rerun = || Rerun::failing(scenario, plan, RunKey::decode(*seed, *run), invariant);
     let rerun = observer.interrupt(GRACE).run(rerun);
-    let Some((run, violation)) = rerun.map_err(|why| format!("its run was interrupted: {why}"))?
+    let Some((run, violation)) =
+        rerun.map_err(|why| ShrinkError::Interrupted(format!("its run was interrupted: {why}")))?
     else {
-        return Err(format!("{} of seed {seed} does not break `{invariant}`", RunId::of(*run)));
+        return Err(ShrinkError::NotReproduced(format!(
+            "{} of seed {seed} does not break `{invariant}`",
+            RunId::of(*run)
+        )));
     };
     Ok(shrink_confirmed(scenario, run, violation, known, effort, observer))
 }

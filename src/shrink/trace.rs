@@ -6,6 +6,7 @@ use crate::scenario::audit::KnownViolation;
 use crate::scenario::sampled_inputs::{SampledInput, search_inputs};
 use crate::scenario::{DETERMINISTIC, NO_PANIC, Violation};
 use crate::shrink::Origin;
+use crate::shrink::ShrinkError;
 use crate::shrink::allowed::Allowed;
 use crate::shrink::faults::ExtraFaults;
 use crate::shrink::fix_status::may_depend_on_samples;
@@ -75,21 +76,26 @@ pub(crate) fn shrink_trace(
     known: &[KnownViolation],
     effort: Effort,
     observer: &mut dyn Observer,
-) -> Result<Shrunk, String> {
+) -> Result<Shrunk, ShrinkError> {
     let result = observer.interrupt(GRACE).run(|| replayed(scenario, trace, Some(invariant)));
-    let (steps, violation) =
-        match result.map_err(|why| format!("its replay was interrupted: {why}"))? {
-            Replay::Breaks { steps, violation: failure } => (steps, failure),
-            Replay::RanToEnd => return Err(format!("the trace does not break `{invariant}`")),
-            Replay::WentAnotherWay(divergence) => {
-                return Err(format!(
-                    "step {} of the trace ({}) cannot happen: {}",
-                    divergence.at + 1,
-                    divergence.step,
-                    divergence.why
-                ));
-            }
-        };
+    let (steps, violation) = match result
+        .map_err(|why| ShrinkError::Interrupted(format!("its replay was interrupted: {why}")))?
+    {
+        Replay::Breaks { steps, violation: failure } => (steps, failure),
+        Replay::RanToEnd => {
+            return Err(ShrinkError::NotReproduced(format!(
+                "the trace does not break `{invariant}`"
+            )));
+        }
+        Replay::WentAnotherWay(divergence) => {
+            return Err(ShrinkError::NotReproduced(format!(
+                "step {} of the trace ({}) cannot happen: {}",
+                divergence.at + 1,
+                divergence.step,
+                divergence.why
+            )));
+        }
+    };
 
     let origin = if let Source::Run(origin) = source { Some(origin) } else { None };
     let failing = trace[..steps].to_vec();

@@ -12,7 +12,7 @@ use crate::protocol::{
 use crate::scenario::Scenario;
 use crate::scenario::StepRules;
 use crate::scenario::connections::Buffers;
-use crate::system::disabled::Disabled;
+use crate::system::disabled::{Disabled, ImpossibleStep};
 
 impl<P: Protocol> World<P> {
     /// Returns an initial global state by starting every node in order.
@@ -46,8 +46,9 @@ impl<P: Protocol> World<P> {
     /// # Errors
     /// Returns the reason why the step cannot happen.
     #[doc(alias = "enabled")]
-    pub fn possible(&self, scenario: &Scenario<P>, step: &Step<P>) -> Result<(), String> {
-        self.check_enabled(scenario, step).map_err(|why| why.describe(scenario, self, step.node))
+    pub fn possible(&self, scenario: &Scenario<P>, step: &Step<P>) -> Result<(), ImpossibleStep> {
+        self.check_enabled(scenario, step)
+            .map_err(|why| ImpossibleStep(why.describe(scenario, self, step.node)))
     }
 
     fn check_enabled<'a>(

@@ -2,7 +2,15 @@
 
 use crate::protocol::{NodeId, Protocol, World};
 use crate::scenario::Scenario;
+use crate::util::errors::converts_to_string;
 use crate::util::words::pluralize;
+
+/// A step cannot happen in the state in which it was tried. The message says why.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[error("{0}")]
+pub struct ImpossibleStep(pub(crate) String);
+
+converts_to_string!(ImpossibleStep);
 
 /// Why a step cannot happen at its node.
 pub(super) enum Disabled<'a, P: Protocol> {

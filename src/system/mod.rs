@@ -44,6 +44,7 @@ pub(crate) mod untyped;
 pub(crate) mod waiting;
 
 pub(crate) use behaviour::LivenessViolation;
+pub use disabled::ImpossibleStep;
 pub(crate) use handler_result::Answer;
 pub(crate) use labels::{ClaimLabels, Labeller};
 pub(crate) use monitors::{Dispatcher, Observations};

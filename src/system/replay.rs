@@ -8,14 +8,16 @@ use rand_chacha::ChaCha8Rng;
 use crate::protocol::{Act, NodeId, Outbox, Panic, Protocol, Step};
 use crate::scenario::bounds::Assumption;
 use crate::scenario::rebuilding::rebuilding;
-use crate::scenario::{Bound, DETERMINISTIC, Faults, Scenario, TimerBound, Violation};
+use crate::scenario::{
+    Bound, DETERMINISTIC, Faults, InvalidScenario, Scenario, TimerBound, Violation,
+};
 use crate::system::starts::{
     check_start_count, initial_step_count, system_start, system_start_count,
 };
 use crate::system::untyped::{
     AnyOutbox, AnyProtocol, AnyScenario, AnyStep, typed_steps, untyped_steps,
 };
-use crate::system::{Answer, LastStep, LivenessViolation, SearchState, Start};
+use crate::system::{Answer, ImpossibleStep, LastStep, LivenessViolation, SearchState, Start};
 use crate::util::lists::distinct;
 use crate::util::random::{Purpose, below, stream};
 use crate::util::words::pluralize;
@@ -109,7 +111,7 @@ pub(crate) fn replay_with(
         let before = (invariant == Some(DETERMINISTIC)).then(|| state.clone());
         let panic = match step_in_place(scenario, &mut state, step, &mut out) {
             Ok(panic) => panic,
-            Err(why) => {
+            Err(ImpossibleStep(why)) => {
                 let before = replay_all(scenario, &steps[..index]).unwrap_or(state);
                 return diverges(index, why, enabled_steps(scenario, &before));
             }
@@ -172,7 +174,7 @@ pub(crate) fn try_step<P: Protocol>(
     state: &mut SearchState<P>,
     step: &Step<P>,
     out: &mut Outbox<P>,
-) -> Result<Option<Panic>, String> {
+) -> Result<Option<Panic>, ImpossibleStep> {
     let mut next = state.clone();
     let panic = step_in_place(scenario, &mut next, step, out)?;
     *state = next;
@@ -185,18 +187,18 @@ pub(crate) fn step_in_place<P: Protocol>(
     state: &mut SearchState<P>,
     step: &Step<P>,
     out: &mut Outbox<P>,
-) -> Result<Option<Panic>, String> {
+) -> Result<Option<Panic>, ImpossibleStep> {
     if let Some((node, _)) = &state.panicked {
-        return Err(format!("{node}'s handler panicked before it"));
+        return Err(ImpossibleStep(format!("{node}'s handler panicked before it")));
     }
     state.world.possible(scenario, step)?;
     let panic = state.take(scenario, step, out).panicked;
     let taken: Vec<u32> = out.choices.taken();
     if state.panicked.is_none() && taken != step.choices {
-        return Err(format!(
+        return Err(ImpossibleStep(format!(
             "its handler chooses {taken:?}, but the step records {:?}",
             step.choices
-        ));
+        )));
     }
     Ok(panic)
 }
@@ -222,22 +224,22 @@ pub(crate) fn enabled_steps(scenario: &AnyScenario, state: &SearchState) -> Vec<
 }
 
 /// Returns the steps of the scenario's prefix, after checking that they can happen.
-pub(crate) fn prefix(scenario: &AnyScenario) -> Result<Vec<AnyStep>, String> {
+pub(crate) fn prefix(scenario: &AnyScenario) -> Result<Vec<AnyStep>, InvalidScenario> {
     let Some((name, steps)) = &scenario.prefix else { return Ok(Vec::new()) };
     match replay(scenario, steps, None) {
         Replay::RanToEnd => Ok(steps.clone()),
-        Replay::Breaks { steps, violation } => Err(format!(
+        Replay::Breaks { steps, violation } => Err(InvalidScenario(format!(
             "the prefix `{name}` breaks `{}` after {}: {}",
             violation.invariant,
             pluralize(steps, "step"),
             violation.reason
-        )),
-        Replay::WentAnotherWay(divergence) => Err(format!(
+        ))),
+        Replay::WentAnotherWay(divergence) => Err(InvalidScenario(format!(
             "step {} of the prefix `{name}` ({}) cannot happen: {}",
             divergence.at + 1,
             divergence.step,
             divergence.why
-        )),
+        ))),
     }
 }
 
@@ -304,9 +306,10 @@ pub(crate) fn down_after(trace: &[AnyStep]) -> Vec<NodeId> {
 pub fn replay_all<P: Protocol>(
     scenario: &Scenario<P>,
     steps: &[Step<P>],
-) -> Result<SearchState<P>, String> {
+) -> Result<SearchState<P>, ImpossibleStep> {
     let mut out = scenario.outbox();
-    let mut state = Start::from_trace_strict(scenario, steps).map_err(|(_, reason)| reason)?.state;
+    let mut state =
+        Start::from_trace_strict(scenario, steps).map_err(|(_, why)| ImpossibleStep(why))?.state;
     let mut rest = steps[initial_step_count(steps)..].iter();
     rest.try_for_each(|step| step_in_place(scenario, &mut state, step, &mut out).map(drop))?;
     Ok(state)

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use crate::protocol::node::try_user_code;
 use crate::protocol::{Act, Chooser, Node, NodeId, Outbox, Panic, Protocol, Shared, Step, World};
+use crate::scenario::InvalidScenario;
 use crate::scenario::{BudgetUsage, Scenario, Violation};
 use crate::system::refinement::check_initial_state;
 use crate::system::search_state::initial_monitors;
@@ -58,22 +59,24 @@ pub(crate) fn system_start<P: Protocol>(index: u32, count: usize) -> Vec<Step<P>
 const MAX_INITIAL_STATES: usize = 1_000_000;
 
 /// Checks that a search can try all initial states. The error says how to have fewer.
-pub(crate) fn check_start_count<P: Protocol>(scenario: &Scenario<P>) -> Result<(), String> {
+pub(crate) fn check_start_count<P: Protocol>(
+    scenario: &Scenario<P>,
+) -> Result<(), InvalidScenario> {
     if has_at_most_starts(scenario, MAX_INITIAL_STATES) {
         return Ok(());
     }
     if scenario.protocol.as_transitions().is_some() {
-        return Err(format!(
+        return Err(InvalidScenario(format!(
             "`Transitions::first` returns more than {MAX_INITIAL_STATES} states. That is too many \
              for options such as coverage, and to trace a panic or nondeterminism in `next`: try \
              smaller constants"
-        ));
+        )));
     }
-    Err(format!(
+    Err(InvalidScenario(format!(
         "the system can start in more than {MAX_INITIAL_STATES} ways, since its nodes choose as they start \
          (Outbox::choose): give them fewer alternatives, or let them choose later; a simulation \
          samples one initial state"
-    ))
+    )))
 }
 
 /// Returns whether there are at most `max` combinations of initial choices.

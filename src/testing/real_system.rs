@@ -39,9 +39,8 @@ impl<P: Saved> Scenario<P> {
         match generate_untyped(&system, GeneratedTests::STATES, &mut |done, total| {
             observer.poll_count(done, total, "state")
         }) {
-            Ok(GeneratedTests { stopped: Some(why), .. }) | Err(why) => {
-                panic!("{}: {why}", self.name)
-            }
+            Ok(GeneratedTests { stopped: Some(why), .. }) => panic!("{}: {why}", self.name),
+            Err(why) => panic!("{}: {why}", self.name),
             Ok(tests) => tests,
         }
     }

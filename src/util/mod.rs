@@ -6,11 +6,13 @@
 //!   such values.
 //! - `columns`: the width of text in a terminal, and wrapping.
 //! - `names`, `words`, `shell`: suggestions, plurals and quoting for messages.
+//! - `errors`: what the error types share.
 //! - `function_id`: identifies a user's function across processes.
 //! - `exact`: large integers in JSON; `folder`: folders that survive a power failure.
 
 pub(crate) mod changes;
 pub mod columns;
+pub(crate) mod errors;
 pub mod exact;
 pub(crate) mod folder;
 pub(crate) mod function_id;

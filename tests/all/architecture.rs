@@ -354,6 +354,44 @@ fn the_engine_treats_a_runtime_as_its_kind_and_profile_say() {
     assert_eq!(users, ["src/scenario/audit.rs", "src/shrink/costly/plan.rs"]);
 }
 
+/// Returns the names of the public functions in `code` whose error is a `String`, unless they are
+/// hidden. An implementation of `FromStr` counts as one.
+fn with_string_errors(code: &str) -> Vec<&str> {
+    let functions = code.match_indices("pub fn ").filter_map(|(at, keyword)| {
+        let before = code[..at].trim_end().lines().rev().map(str::trim);
+        let mut attributes = before.take_while(|line| line.starts_with("#["));
+        let is_hidden = attributes.any(|line| line == "#[doc(hidden)]");
+
+        let signature = code[at + keyword.len()..].split('{').next()?;
+        let (name, rest) = signature.split_once(['<', '('])?;
+        // The last arrow is the function's own. A callback may return a `String`.
+        let (_, result) = rest.split("\nwhere").next()?.rsplit_once("-> ")?;
+        let result = String::from_iter(result.split_whitespace()).replace(",>", ">");
+        let is_string = result.starts_with("Result<") && result.ends_with(",String>");
+        (is_string && !is_hidden).then_some(name)
+    });
+    functions.chain(code.contains("type Err = String").then_some("from_str")).collect()
+}
+
+#[test]
+fn no_public_function_of_the_engine_returns_a_string_as_its_error() {
+    let example = "pub fn a<P>(p: P) -> Result<Vec<P>, String> {}\n\
+                   #[doc(hidden)]\n#[inline]\npub fn b() -> Result<(), String> {}\n\
+                   pub fn c(f: fn() -> Result<(), String>) -> Result<String, Error> {}\n\
+                   pub fn d(f: fn() -> Result<(), String>) {}";
+    assert_eq!(with_string_errors(example), ["a"]);
+
+    let mut found = Vec::new();
+    for (path, code) in &sources("src") {
+        // Only `internal` exports `LiveRun`, whose errors the page shows.
+        let is_internal = path.starts_with("src/play/live/") && !path.ends_with("/simulated.rs");
+        if !is_internal {
+            found.extend(with_string_errors(code).iter().map(|name| format!("{path}: {name}")));
+        }
+    }
+    assert_eq!(found, [""; 0]);
+}
+
 #[test]
 fn the_rules_for_clusters_read_only_plain_data() {
     let users =

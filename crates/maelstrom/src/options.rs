@@ -191,7 +191,7 @@ fn seconds(text: &str) -> Result<Span, String> {
 }
 
 fn millis(text: &str) -> Result<Span, String> {
-    millionths(text).map_or_else(|| text.parse(), |nanos| Ok(Span::micros(nanos / 1_000)))
+    millionths(text).map_or_else(|| Ok(text.parse()?), |nanos| Ok(Span::micros(nanos / 1_000)))
 }
 
 fn rate(text: &str) -> Result<f64, String> {

@@ -27,7 +27,7 @@ pub(super) fn find(play: &Play, query: &Query, host: &mut dyn Host) -> String {
     let mut search = Search { host, next_report: Some(REPORT_INTERVAL) };
     let result = match play.find(&query.way, &query.sought, &limits, &mut search) {
         Ok(found) => json!(found),
-        Err(message) => json!({ "none": message }),
+        Err(error) => json!({ "none": error.to_string() }),
     };
     format!("{result}\n")
 }

@@ -244,7 +244,7 @@ fn path_to_waypoint(
     search.timers.iter_mut().filter(|rule| rule.name == "retries").for_each(|rule| {
         rule.firing = TimerBound::Times(0);
     });
-    path_to(&with_waypoints(search, waypoints), &Limits::default(), &mut NoObserver)
+    Ok(path_to(&with_waypoints(search, waypoints), &Limits::default(), &mut NoObserver)?)
 }
 
 fn with_waypoints(scenario: Scenario<ReplicatedLock>, count: usize) -> Scenario<ReplicatedLock> {

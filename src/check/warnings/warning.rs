@@ -11,6 +11,7 @@ use crate::explain::CompactDiagram;
 use crate::protocol::NodeId;
 use crate::scenario::Violation;
 use crate::system::untyped::AnyScenario;
+use crate::util::errors::ParseError;
 use crate::util::names::choose_among;
 
 /// The kind of a [`Warning`]. Each has a [name](WarningKind::name), by which it can be
@@ -72,12 +73,12 @@ impl fmt::Display for WarningKind {
 
 /// The error message lists the names.
 impl FromStr for WarningKind {
-    type Err = String;
+    type Err = ParseError;
 
-    fn from_str(name: &str) -> Result<WarningKind, String> {
+    fn from_str(name: &str) -> Result<WarningKind, ParseError> {
         let unknown = || {
             let names = NAMES.map(|(_, name)| name);
-            format!("there is no warning `{name}`; {}", choose_among(&names, name))
+            ParseError(format!("there is no warning `{name}`; {}", choose_among(&names, name)))
         };
         NAMES.iter().find(|(_, own)| *own == name).map(|(kind, _)| *kind).ok_or_else(unknown)
     }

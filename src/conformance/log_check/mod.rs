@@ -55,6 +55,7 @@ use self::mismatch::describe_step;
 use self::report::{LogReport, Mismatch};
 use self::witness::{Extent, SAVED_STEPS, Truncation, Witness};
 use super::ProgressCallback;
+use crate::conformance::ConformanceError;
 use crate::counterexample::{Counterexample, FoundBy};
 use crate::protocol::{Act, Saved};
 use crate::scenario::verdict::{Evidence, Omission};
@@ -78,14 +79,14 @@ const LAST_STEPS: usize = 6;
 ///
 /// # Errors
 ///
-/// Returns an error message, with the file and the line, if the log cannot be parsed or does not
+/// Returns an error, with the file and the line, if the log cannot be parsed or does not
 /// use the model's vocabulary.
 #[doc(alias("trace validation", "check-log"))]
 pub fn check_log<P: Saved>(
     scenario: &Scenario<P>,
     log: &Log,
     progress: ProgressCallback<'_>,
-) -> Result<LogReport, String> {
+) -> Result<LogReport, ConformanceError> {
     check_untyped(&scenario.erased_saved(), log, progress)
 }
 
@@ -93,14 +94,14 @@ pub(crate) fn check_untyped(
     scenario: &AnyScenario,
     log: &Log,
     progress: ProgressCallback<'_>,
-) -> Result<LogReport, String> {
+) -> Result<LogReport, ConformanceError> {
     scenario.refuse_connections("trace validation")?;
     let checked = catch_unwind(AssertUnwindSafe(|| check(scenario, log, progress)));
     let checked = checked.unwrap_or_else(|payload| {
         Err(*payload.downcast::<LogError>().unwrap_or_else(|other| resume_unwind(other)))
     });
     checked.or_else(|error| match error {
-        LogError::Invalid(reason) => Err(reason),
+        LogError::Invalid(reason) => Err(ConformanceError::InvalidLog(reason)),
         LogError::Stopped(reason, lines) => Ok(stopped_report(scenario, reason, lines)),
     })
 }

@@ -337,7 +337,7 @@ impl<'a> Replayer<'a> {
         if self.is_recording() {
             let error = self.current.world.possible(self.strict, &step).err();
             let long = (self.witness.steps.len() >= self.max_steps).then_some(Truncation::Long);
-            self.witness.truncated = long.or(error.map(Truncation::Assumption));
+            self.witness.truncated = long.or(error.map(|why| Truncation::Assumption(why.into())));
         }
         if !self.keeps_messages() {
             let mailboxes = &mut self.current.world.mail;

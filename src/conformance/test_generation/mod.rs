@@ -20,7 +20,9 @@ use self::cases::{Case, Cases, Lateness};
 use self::redelivery::late_runs;
 use self::suite::{Suite, Test};
 use super::ProgressCallback;
+use crate::conformance::ConformanceError;
 use crate::protocol::Saved;
+use crate::scenario::InvalidScenario;
 use crate::scenario::Scenario;
 use crate::system::SearchState;
 use crate::system::replay::prefix;
@@ -132,18 +134,56 @@ pub fn generate_tests<P: Saved>(
     scenarios: &[Scenario<P>],
     states: usize,
     progress: ProgressCallback<'_>,
-) -> Result<GeneratedTests, String> {
+) -> Result<GeneratedTests, ConformanceError> {
     let scenarios: Vec<AnyScenario> =
         scenarios.iter().map(|scenario| scenario.erased_saved().into_owned()).collect();
     scenarios.iter().try_for_each(check_runnable)?;
     generate_untyped(&scenarios, states, progress)
 }
 
-fn check_runnable(scenario: &AnyScenario) -> Result<(), String> {
+fn check_runnable(scenario: &AnyScenario) -> Result<(), InvalidScenario> {
     scenario.validate()?;
     scenario.refuse_connections("generated tests")?;
     let relaxed = relax(scenario);
     check_start_count(&relaxed).and_then(|()| prefix(&relaxed)).map(drop)
+}
+
+/// The scenarios from which tests are generated.
+struct Runnable {
+    /// At least one. All have the same protocol and number of nodes.
+    scenarios: Vec<AnyScenario>,
+    /// The names of those that cannot run, with the reasons.
+    skipped: Vec<(String, String)>,
+}
+
+impl Runnable {
+    fn among(all: &[AnyScenario]) -> Result<Runnable, InvalidScenario> {
+        let mut scenarios = Vec::new();
+        let mut skipped = Vec::new();
+        for scenario in all {
+            match check_runnable(scenario) {
+                Ok(()) => scenarios.push(scenario.clone()),
+                Err(InvalidScenario(reason)) => skipped.push((scenario.name.clone(), reason)),
+            }
+        }
+
+        let Some(first) = scenarios.first() else {
+            let none = "there is no scenario to generate tests from";
+            let reason = skipped.first().map_or(none, |(_, reason)| reason);
+            return Err(InvalidScenario(reason.to_string()));
+        };
+
+        let differs =
+            |other: &&AnyScenario| (other.nodes, &other.protocol) != (first.nodes, &first.protocol);
+        if let Some(other) = scenarios.iter().find(differs) {
+            let (one, other) = (&first.name, &other.name);
+            return Err(InvalidScenario(format!(
+                "`{one}` and `{other}` differ in their nodes or their protocol; generate tests for \
+                 each separately"
+            )));
+        }
+        Ok(Runnable { scenarios, skipped })
+    }
 }
 
 /// As [`generate_tests`], but skips the scenarios that cannot run, unless none can.
@@ -151,36 +191,17 @@ pub(crate) fn generate_untyped(
     all: &[AnyScenario],
     states: usize,
     progress: ProgressCallback<'_>,
-) -> Result<GeneratedTests, String> {
-    let mut runnable = Vec::new();
-    let mut skipped = Vec::new();
-    for scenario in all {
-        match check_runnable(scenario) {
-            Ok(()) => runnable.push(scenario.clone()),
-            Err(reason) => skipped.push((scenario.name.clone(), reason)),
-        }
-    }
-    if runnable.is_empty() && !skipped.is_empty() {
-        return Err(skipped.swap_remove(0).1);
-    }
-    let first = runnable.first().ok_or("there is no scenario to generate tests from")?;
-    if let Some(other) = runnable
-        .iter()
-        .find(|scenario| (scenario.nodes, &scenario.protocol) != (first.nodes, &first.protocol))
-    {
-        let (one, other) = (&first.name, &other.name);
-        return Err(format!(
-            "`{one}` and `{other}` differ in their nodes or their protocol; generate tests for \
-             each separately"
-        ));
-    }
+) -> Result<GeneratedTests, ConformanceError> {
+    let Runnable { scenarios: runnable, skipped } = Runnable::among(all)?;
     let scenarios: Vec<AnyScenario> = runnable.iter().map(relax).collect();
+
     let mut cases = Cases::default();
     let mut candidates = Vec::new();
     let mut searched = Vec::new();
     let mut found = BTreeSet::new();
     let mut stopped = None;
-    cases.record_initial(&first.protocol, &SearchState::first(&scenarios[0]));
+    cases.record_initial(&runnable[0].protocol, &SearchState::first(&scenarios[0]));
+
     for (number, scenario) in scenarios.iter().enumerate() {
         let mut search = CaseSearch::with_prefix(scenario, &prefix(scenario)?);
         let mut out = scenario.outbox();
@@ -200,6 +221,7 @@ pub(crate) fn generate_untyped(
                 scenarios.len().saturating_mul(states),
             );
         }
+
         let name = scenario.name.clone();
         let states = search.visited();
         let complete = search.is_done();
@@ -212,6 +234,7 @@ pub(crate) fn generate_untyped(
             panics: search.panics,
         });
     }
+
     let all = scenarios.len().saturating_mul(states);
     let mut should_continue = || {
         stopped = stopped.take().or_else(|| progress(all, all));
@@ -222,6 +245,7 @@ pub(crate) fn generate_untyped(
     selected.extend(late_runs(&runnable, &selected, &mut cases, states, &mut should_continue));
     // Short tests come first, because their failures are easier to read.
     selected.shared_sort_by_key(|run| run.steps.len());
+
     let covered = distinct(selected.iter().flat_map(|run| run.cases.iter().copied()));
     let covered: Vec<&Case> = covered.iter().map(|case| &cases.all[*case]).collect();
     let goals =
@@ -230,10 +254,11 @@ pub(crate) fn generate_untyped(
         .iter()
         .zip(1..)
         .map(|(run, number)| Test::from_run(number, &runnable[run.scenario], &run.steps));
-    let tests = tests.collect::<Result<_, _>>()?;
+    let tests = tests.collect::<Result<_, _>>().map_err(ConformanceError::InvalidRun)?;
     let is_reached = |goal: &&'static str| covered.contains(&&Case::Goal(goal));
     let missed_goals =
         goals.iter().filter(|goal| !is_reached(goal)).map(|goal| goal.to_string()).collect();
+
     Ok(GeneratedTests {
         suite: Suite { tests, stopped: stopped.clone(), missed_goals },
         cases: covered.iter().filter(|case| !matches!(case, Case::Goal(_))).count(),

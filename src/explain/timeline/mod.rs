@@ -126,7 +126,11 @@ impl<P: Protocol> Scenario<P> {
         let scenario = &*self.erased();
         let execute =
             || Timeline::from_plan(scenario, &plan_of(scenario, seed, run), (seed, run), None);
-        match self.validate().and_then(|()| NoObserver.interrupt(GRACE).run(execute)) {
+        match self
+            .validate()
+            .map_err(String::from)
+            .and_then(|()| NoObserver.interrupt(GRACE).run(execute))
+        {
             Ok(timeline) => timeline,
             Err(why) => panic!("the scenario `{}` cannot be run: {why}", self.name),
         }

@@ -9,6 +9,7 @@ use crate::explore::liveness::Poll;
 use crate::explore::liveness::state_graph::StateGraph;
 use crate::system::labels::{LoopLabels, has_bit};
 use crate::system::{ClaimLabels, Labeller};
+use crate::util::errors::Stopped;
 use crate::util::graph::Tarjan;
 
 /// The component of a state that is in no fair one.
@@ -61,7 +62,7 @@ impl<'a> FairComponents<'a> {
         claim: Option<&'a ClaimLabels>,
         pending: usize,
         poll: &mut Poll<'_>,
-    ) -> Result<FairComponents<'a>, String> {
+    ) -> Result<FairComponents<'a>, Stopped> {
         let mut found = FairComponents {
             graph,
             labeller,

@@ -23,9 +23,10 @@ use crate::scenario::verdict::{Evidence, Omission};
 use crate::system::behaviour::LabelledTrace;
 use crate::system::untyped::{AnyScenario, AnyStep};
 use crate::system::{ClaimLabels, Labeller};
+use crate::util::errors::Stopped;
 
 /// Asks whether the check may go on. The error is the reason to stop.
-pub(super) type Poll<'a> = dyn FnMut() -> Result<(), String> + 'a;
+pub(super) type Poll<'a> = dyn FnMut() -> Result<(), Stopped> + 'a;
 
 /// The most fairness conditions that a verdict names. Of more, it names half as many.
 const MAX_LISTED: usize = 12;
@@ -120,7 +121,7 @@ impl<'a> LivenessCheck<'a> {
         starts: usize,
         extent: GraphExtent,
         poll: &mut Poll<'_>,
-    ) -> Result<LivenessResult, String> {
+    ) -> Result<LivenessResult, Stopped> {
         let graph = &self.graph;
         let labeller = &self.labeller;
         let claims = || labeller.claims.iter().filter(|claim| claim.property == name);

@@ -6,6 +6,7 @@
 use std::hash::Hash;
 use std::sync::Arc;
 
+use crate::explore::error::Asymmetry;
 use crate::explore::packed::interned::{Interned, Lookup};
 use crate::explore::packed::tables::{IMPURE, Tables};
 use crate::explore::packed::templates::id;
@@ -104,7 +105,7 @@ impl Values<'_> {
         tables: &mut Tables,
         wanted: &[Call],
         threads: Threads,
-    ) -> Result<(), String> {
+    ) -> Result<(), Asymmetry> {
         let mut pending = Pending::new();
         for &call @ (node_index, local, cause) in wanted {
             if self.calls[node_index].cache.get(local, cause).is_none() {
@@ -295,7 +296,7 @@ impl Values<'_> {
         tables: &mut Tables,
         wanted: &[MonitorCall],
         threads: Threads,
-    ) -> Result<(), String> {
+    ) -> Result<(), Asymmetry> {
         let mut pending = Pending::new();
         for &call @ (monitors, observed) in wanted {
             if tables.observations.get(monitors, observed).is_none() {

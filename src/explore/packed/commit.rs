@@ -9,6 +9,7 @@ use std::ops::Range;
 
 use splitbrain_invariants::interrupt::Interrupt;
 
+use crate::explore::error::{Asymmetry, Fallback};
 use crate::explore::packed::candidates::{Candidates, SuccessorOrigin};
 use crate::explore::packed::check::{CheckedState, is_quiescent};
 use crate::explore::packed::expand::ExpansionCounts;
@@ -96,7 +97,7 @@ impl Core<'_> {
             }
             return;
         }
-        let mut check_outside = |key: W| -> Result<bool, String> {
+        let mut check_outside = |key: W| -> Result<bool, Asymmetry> {
             if outside_cache.contains(&key) {
                 return Ok(true);
             }
@@ -137,7 +138,7 @@ impl Core<'_> {
         workers: &mut [Worker<W>],
         max_states: Option<usize>,
         threads: usize,
-    ) -> Result<(), String> {
+    ) -> Result<(), Fallback> {
         if self.scenario.has_constraint() {
             parallel::for_each("constraint", threads, &mut *workers, &|_, worker| {
                 self.mark_outside(visited, values, worker)
@@ -287,7 +288,7 @@ impl Core<'_> {
         workers: &[Worker<W>],
         mut stop: usize,
         threads: usize,
-    ) -> Result<usize, String> {
+    ) -> Result<usize, Fallback> {
         let mut pending = self.pending_checks(visited, workers);
         self.work.checks += pending.len() as u64;
         if threads > 1 && (pending.len() >= PARALLEL_THRESHOLD || self.limits.force_parallel) {
@@ -390,7 +391,7 @@ impl Core<'_> {
         key: W,
         node: usize,
         is_stored: bool,
-    ) -> Result<(), String> {
+    ) -> Result<(), Fallback> {
         visited.layout.unpack(key, &mut self.ids);
         let (violations, reached) =
             values.check_state(&self.ids, node, self.goals_in(is_stored))?;
@@ -436,7 +437,7 @@ impl Core<'_> {
         visited: &Visited<W>,
         values: &mut Values<'_>,
         states: Range<usize>,
-    ) -> Result<u64, String> {
+    ) -> Result<u64, Fallback> {
         let mut quiescent = 0;
         let mut cursor = states.start;
         // Only a search that ended early has such states. Its verdict stands even if the disk

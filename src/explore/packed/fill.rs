@@ -5,6 +5,7 @@
 //! exists. Every table is filled in the order of the misses, so ids do not depend on the number of
 //! threads.
 
+use crate::explore::error::{Asymmetry, Fallback};
 use crate::explore::packed::interned::Interned;
 use crate::explore::packed::large::miss_log::log_misses;
 use crate::explore::packed::misses::{Miss, Misses};
@@ -37,7 +38,7 @@ impl Values<'_> {
         tables: &mut Tables,
         lists: &[&Misses],
         threads: Threads,
-    ) -> Result<(), String> {
+    ) -> Result<(), Fallback> {
         if let Some(miss_log) = &mut self.miss_log {
             log_misses(lists, self.nodes.len(), miss_log);
         }
@@ -48,7 +49,7 @@ impl Values<'_> {
             (blocked, needs) = self.fill_nodes(tables, &Vec::from_iter(&blocked), threads);
         }
         self.join_replies(tables)?;
-        self.fill_images(tables, lists, threads)
+        Ok(self.fill_images(tables, lists, threads)?)
     }
 
     /// Fills the tables that all nodes share.
@@ -57,7 +58,7 @@ impl Values<'_> {
         tables: &mut Tables,
         lists: &[&Misses],
         threads: Threads,
-    ) -> Result<(), String> {
+    ) -> Result<(), Asymmetry> {
         let mut observations = Vec::new();
         for list in lists {
             for &miss in &list.shared {

@@ -15,6 +15,7 @@ use std::io;
 use std::ops::Range;
 
 use crate::explore::Limits;
+use crate::explore::error::Fallback;
 use crate::explore::findings::{Findings, SearchEnd};
 use crate::explore::packed::check::{CheckedParts, node_goals};
 use crate::explore::packed::expand::ExpansionCounts;
@@ -37,6 +38,7 @@ use crate::explore::threads::Threads;
 use crate::observer::{Observer, Progress};
 use crate::scenario::facts::StopReason;
 use crate::system::untyped::AnyScenario;
+use crate::util::errors::Stopped;
 use crate::util::parallel;
 
 /// The most states in a batch.
@@ -104,7 +106,7 @@ pub(super) struct Measurement {
 }
 
 /// Receives a state's number, depth and ids. An error ends the iteration.
-type IdVisitor<'s> = dyn FnMut((usize, u32), &[u32]) -> Result<(), String> + 's;
+type IdVisitor<'s> = dyn FnMut((usize, u32), &[u32]) -> Result<(), Stopped> + 's;
 
 /// Work on keys of one width. It returns `None` if the keys must be repacked, and then keeps
 /// nothing of its last batch.
@@ -114,15 +116,15 @@ type FixedWidthWork<'w, 'a, T> =
 /// Why a search cannot continue.
 pub(super) enum Halt {
     /// No key is wide enough, or the assumed symmetry does not hold.
-    Fallback(String),
+    Fallback(Fallback),
     /// The disk or another worker has failed.
     Failed(io::Error),
     /// The checkpoint does not match this search.
     Refused(String),
 }
 
-impl From<String> for Halt {
-    fn from(reason: String) -> Halt {
+impl From<Fallback> for Halt {
+    fn from(reason: Fallback) -> Halt {
         Halt::Fallback(reason)
     }
 }
@@ -207,11 +209,14 @@ impl<'a> Core<'a> {
     }
 
     /// Repacks the keys to fit all current ids, in a search of `states` states.
-    pub(super) fn reserve(&mut self, values: &Values<'_>, states: usize) -> Result<(), String> {
+    pub(super) fn reserve(&mut self, values: &Values<'_>, states: usize) -> Result<(), Fallback> {
         if self.states.reserve(values.counts(), states, self.limits) {
             Ok(())
         } else {
-            Err(format!("a state takes more than {} bits", FoundStates::MAX_BITS))
+            Err(Fallback::unsupported(format!(
+                "a state takes more than {} bits",
+                FoundStates::MAX_BITS
+            )))
         }
     }
 
@@ -269,10 +274,10 @@ impl<'a> Core<'a> {
     }
 
     /// Visits the ids of each state in which no handler has panicked.
-    pub(super) fn for_each_world(&self, visit: &mut IdVisitor<'_>) -> Result<(), String> {
+    pub(super) fn for_each_world(&self, visit: &mut IdVisitor<'_>) -> Result<(), Stopped> {
         in_any_width!(&self.states, visited => {
             if visited.fingerprint_bits().is_some() {
-                return Err("only fingerprints of the states are kept".to_string());
+                return Err(Stopped("only fingerprints of the states are kept".to_string()));
             }
             let (nodes, layout) = (self.scenario.nodes, &visited.layout);
             let mut ids = Vec::new();
@@ -280,7 +285,7 @@ impl<'a> Core<'a> {
             for index in 0..self.len() {
                 if keys.len() == 0 {
                     let stored = self.keys_from(visited, index);
-                    keys = stored.map_err(|error| error.to_string())?.into_iter();
+                    keys = stored.map_err(|error| Stopped(error.to_string()))?.into_iter();
                 }
                 let key = keys.next().expect("a block has states");
                 ids.clear();
@@ -303,7 +308,7 @@ impl<'a> Core<'a> {
     }
 
     /// Adds the counters to the findings after the search has ended.
-    pub(super) fn finish(&mut self, values: &mut Values<'_>) -> Result<(), String> {
+    pub(super) fn finish(&mut self, values: &mut Values<'_>) -> Result<(), Fallback> {
         self.flush_counters(values);
         let frontier = self.cursor..self.len();
         let states = std::mem::replace(&mut self.states, FoundStates::placeholder());
@@ -452,7 +457,7 @@ impl Core<'_> {
         visited: &mut Visited<W>,
         values: &Values<'_>,
         scratch: &mut BatchScratch<'_, W>,
-    ) -> Result<(), String> {
+    ) -> Result<(), Fallback> {
         let successors = scratch.workers.iter().map(|worker| worker.candidates.keys.len()).sum();
         let threads = self.threads(visited).for_items(successors, PARALLEL_THRESHOLD);
         self.commit(visited, values, &mut scratch.workers, scratch.max_states, threads)

@@ -65,6 +65,7 @@ mod wide;
 mod work;
 mod worker;
 
+use crate::explore::error::{ExploreError, Fallback, InvalidOptions, ReachError};
 use crate::explore::{Exploration, Limits, ObsoleteMessages, findings, reference};
 use crate::observer::Observer;
 use crate::protocol::Protocol;
@@ -81,7 +82,7 @@ pub(super) fn explore(
     scenario: &AnyScenario,
     limits: &Limits,
     observer: &mut dyn Observer,
-) -> Result<Exploration, String> {
+) -> Result<Exploration, ExploreError> {
     // This call also resets the record of what the protocol has learned.
     if scenario.protocol.runtime().learns().is_none() {
         return explore_once(scenario, limits, observer);
@@ -104,13 +105,11 @@ fn explore_once(
     scenario: &AnyScenario,
     limits: &Limits,
     observer: &mut dyn Observer,
-) -> Result<Exploration, String> {
+) -> Result<Exploration, ExploreError> {
     if limits.reference && limits.fingerprint.is_some() {
-        return Err(
-            "the reference search compares whole states and has no fingerprints: use only one of \
-             --reference and --fingerprint (Limits::reference, Limits::fingerprint)"
-                .to_string(),
-        );
+        let reason = "the reference search compares whole states and has no fingerprints: use only \
+                      one of --reference and --fingerprint (Limits::reference, Limits::fingerprint)";
+        return Err(InvalidOptions(reason.to_string()).into());
     }
     if limits.reference {
         return reference::explore(scenario, limits, observer);
@@ -123,11 +122,11 @@ fn explore_once(
     let explored = match explored {
         Ok(explored) => explored,
         Err(reason) if limits.needs_packed_search() => {
-            return Err(large::unsupported_error(&reason));
+            return Err(large::unsupported_error(&reason.to_string()));
         }
         Err(reason) => {
             let mut explored = reference::explore(scenario, limits, observer)?;
-            explored.searched.fallback = Some(reason);
+            explored.searched.fallback = Some(reason.to_string());
             if limits.coverage && scenario.has_refinement(RefinementKind::State) {
                 // Only the fast search collects coverage, which those checks do not affect.
                 let mut rest = scenario.clone();
@@ -151,7 +150,7 @@ pub(super) fn explore_reduced(
     limits: &Limits,
     rules: Rules,
     observer: &mut dyn Observer,
-) -> Result<Exploration, String> {
+) -> Result<Exploration, Fallback> {
     let mut search =
         |limits: &Limits| symmetry::explore_detected_symmetry(scenario, limits, rules, observer);
     check_claims(limits, search(limits)?, &mut search)
@@ -159,11 +158,11 @@ pub(super) fn explore_reduced(
 
 /// Repeats a search with all messages if it has discarded some that were not obsolete. A bug is
 /// often what makes the claim false, and its violation may need those messages.
-fn check_claims(
+fn check_claims<E>(
     limits: &Limits,
     explored: Exploration,
-    search: &mut dyn FnMut(&Limits) -> Result<Exploration, String>,
-) -> Result<Exploration, String> {
+    search: &mut dyn FnMut(&Limits) -> Result<Exploration, E>,
+) -> Result<Exploration, E> {
     let after_faults = explored.evidence.omitted.iter().find_map(|omission| match omission {
         Omission::UnsoundReduction(reason) => Some(reason),
         _ => None,
@@ -191,7 +190,7 @@ pub(super) fn path(
     scenario: &AnyScenario,
     limits: &Limits,
     observer: &mut dyn Observer,
-) -> Result<Vec<AnyStep>, String> {
+) -> Result<Vec<AnyStep>, ReachError> {
     if !limits.reference
         && let Ok(path) = findings::path::<Packed<'_>>(scenario, limits, observer)
     {

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::explore::error::{Asymmetry, Fallback};
 use crate::explore::findings::{Findings, Search, SearchEnd};
 use crate::explore::packed::check::node_goals;
 use crate::explore::packed::coverage::report;
@@ -23,6 +24,7 @@ use crate::scenario::{Bound, InvariantKind, RefinementKind, Violation};
 use crate::system::replay::replayed;
 use crate::system::untyped::{AnyScenario, AnyStep};
 use crate::system::{LastStep, SearchState, Start, Unaccepted, UnchangedMonitors};
+use crate::util::errors::Stopped;
 
 /// The fast search of one scenario.
 pub(super) struct Packed<'a> {
@@ -45,19 +47,25 @@ impl<'a> Packed<'a> {
         limits: &'a Limits,
         rules: Rules,
         prefix: &[AnyStep],
-    ) -> Result<Self, String> {
+    ) -> Result<Self, Fallback> {
         if scenario.timers.len() > 240 {
-            return Err("it has more than 240 rules for timers".to_string());
+            return Err(Fallback::unsupported("it has more than 240 rules for timers"));
         }
         if scenario.has_refinement(RefinementKind::Actions) {
-            return Err("a refinement observes the actions of a transition system".to_string());
+            return Err(Fallback::unsupported(
+                "a refinement observes the actions of a transition system",
+            ));
         }
         if scenario.maps_states() && limits.needs_packed_search() {
-            return Err("a refinement mapping is checked in a single process".to_string());
+            return Err(Fallback::unsupported(
+                "a refinement mapping is checked in a single process",
+            ));
         }
         // It replaces a state with an equal one, which may differ in a part that `Eq` ignores.
         if scenario.has_refinement(RefinementKind::State) {
-            return Err("a check reads the states of a transition system's steps".to_string());
+            return Err(Fallback::unsupported(
+                "a check reads the states of a transition system's steps",
+            ));
         }
         let discards = !limits.keep_obsolete && reason_to_keep(scenario).is_none();
         let (mut values, mut tables) = Values::new(scenario, discards);
@@ -72,7 +80,7 @@ impl<'a> Packed<'a> {
         {
             // There is no state to pack, or it stands for several panics.
             if state.world.nodes.is_empty() || !twins.is_empty() {
-                return Err("a node panics as it starts".to_string());
+                return Err(Fallback::unsupported("a node panics as it starts"));
             }
             let start_step = [PackedStep::start(starts.len())];
             starts.push(steps);
@@ -84,7 +92,7 @@ impl<'a> Packed<'a> {
             }
             // The tables apply such a constraint only to the node that takes a step.
             if !scenario.has_global_constraint() && !scenario.includes(&state.world) {
-                return Err("it starts outside the constraint on nodes".to_string());
+                return Err(Fallback::unsupported("it starts outside the constraint on nodes"));
             }
             let (reached, panics) = reached(scenario, &state, &goals);
             all_reached.extend(reached);
@@ -135,11 +143,13 @@ impl<'a> Packed<'a> {
 }
 
 impl<'a> Search<'a> for Packed<'a> {
+    type Error = Fallback;
+
     fn begin(
         scenario: &'a AnyScenario,
         limits: &'a Limits,
         prefix: &[AnyStep],
-    ) -> Result<Self, String> {
+    ) -> Result<Self, Fallback> {
         Packed::new(scenario, limits, Rules::None, prefix)
     }
 
@@ -147,7 +157,7 @@ impl<'a> Search<'a> for Packed<'a> {
         &mut self,
         observer: &mut dyn Observer,
         waypoint: Option<usize>,
-    ) -> Result<SearchEnd, String> {
+    ) -> Result<SearchEnd, Fallback> {
         let Packed { core, values, .. } = self;
         let in_memory =
             |ended: Option<SearchEnd>| ended.expect("a search for a waypoint stays in memory");
@@ -174,8 +184,8 @@ impl<'a> Search<'a> for Packed<'a> {
         Ok(ended)
     }
 
-    fn prove_recovery_symmetric(&self, recovery: &mut Recovery<'_>) -> Result<(), String> {
-        self.values.check_recovery_symmetric(&self.core.tables, recovery)
+    fn prove_recovery_symmetric(&self, recovery: &mut Recovery<'_>) -> Result<(), Fallback> {
+        Ok(self.values.check_recovery_symmetric(&self.core.tables, recovery)?)
     }
 
     fn discarded(&self, parts: &mut InternedParts<'_>) -> Vec<u32> {
@@ -202,7 +212,7 @@ impl<'a> Search<'a> for Packed<'a> {
         self.core.storage_stats().bytes + self.core.bytes() + self.values.bytes()
     }
 
-    fn for_each_world(&self, visit: &mut OriginVisitor<'_>) -> Result<(), String> {
+    fn for_each_world(&self, visit: &mut OriginVisitor<'_>) -> Result<(), Stopped> {
         self.core.for_each_world(&mut |start, ids| {
             let nodes = self.scenario.nodes;
             let unpack = &|| self.values.unpack(ids, true);
@@ -238,7 +248,7 @@ impl<'a> Search<'a> for Packed<'a> {
             if !std::mem::replace(&mut is_seen[usage as usize], true) {
                 accept(&mut in_states, usage);
             }
-            if in_states == in_tables { Err(String::new()) } else { Ok(()) }
+            if in_states == in_tables { Err(Stopped::BY_VISITOR) } else { Ok(()) }
         });
         if scanned.is_ok() { in_states } else { in_tables }
     }
@@ -343,7 +353,7 @@ impl Values<'_> {
         ids: &[u32],
         node: usize,
         goals: &[usize],
-    ) -> Result<(Vec<Violation>, Vec<usize>), String> {
+    ) -> Result<(Vec<Violation>, Vec<usize>), Asymmetry> {
         let state = self.unpack(ids, self.reads_messages);
         let last = LastStep::at(NodeId::at(node), self.panic_in(ids));
         let result = self.evaluate(&state, last, goals);
@@ -368,7 +378,7 @@ impl Values<'_> {
     ///
     /// # Errors
     /// Fails if the result differs under a renaming.
-    pub(super) fn is_outside(&self, ids: &[u32]) -> Result<bool, String> {
+    pub(super) fn is_outside(&self, ids: &[u32]) -> Result<bool, Asymmetry> {
         let state = self.unpack(ids, true);
         if state.panicked.is_some() {
             return Ok(false);

@@ -8,6 +8,7 @@
 use indexmap::IndexSet;
 use rustc_hash::FxBuildHasher;
 
+use crate::explore::error::Fallback;
 use crate::explore::packed::candidates::Candidates;
 use crate::explore::packed::expand::{Expander, ExpansionResult};
 use crate::explore::packed::key::Word;
@@ -108,7 +109,7 @@ impl Core<'_> {
         visited: &Visited<W>,
         values: &Values<'_>,
         index: usize,
-    ) -> Result<(), String> {
+    ) -> Result<(), Fallback> {
         let Some(check) = &mut self.step_check else { return Ok(()) };
         check.limit_caches();
         let layout = &visited.layout;
@@ -117,7 +118,9 @@ impl Core<'_> {
         let mut successors = Candidates::default();
         let expanded = check.expander.expand(&self.tables, layout, awake, false, &mut successors);
         if expanded == ExpansionResult::Incomplete || !successors.holes.is_empty() {
-            return Err("a step that the refinement mapping must see was skipped".to_string());
+            return Err(Fallback::unsupported(
+                "a step that the refinement mapping must see was skipped",
+            ));
         }
         layout.unpack(state, &mut self.ids);
         let Some(from) = check.index_of(&self.tables, values, &self.ids) else { return Ok(()) };

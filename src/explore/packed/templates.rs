@@ -5,6 +5,7 @@
 //! kept as a **template**. The actions of a slot are copied from templates, which each node can do
 //! on its own thread.
 
+use crate::explore::error::Asymmetry;
 use crate::explore::packed::node_values::{peer_bit, timer_bit};
 use crate::explore::packed::reduced::Rules;
 use crate::explore::packed::rows::{DenseRows, Rows};
@@ -179,7 +180,7 @@ impl Values<'_> {
         tables: &mut Tables,
         needs: &[(usize, TemplateRequest)],
         threads: Threads,
-    ) -> Result<(), String> {
+    ) -> Result<(), Asymmetry> {
         let mut incomplete = Vec::new();
         let mut calls = Vec::new();
         for &(node, TemplateRequest { local, code, outcomes }) in needs {
@@ -251,7 +252,7 @@ impl Values<'_> {
         node_index: usize,
         local: u32,
         code: u32,
-    ) -> Result<usize, String> {
+    ) -> Result<usize, Asymmetry> {
         if let Some(known) = self.calls[node_index].templates.index.get(local, code) {
             return Ok(known as usize);
         }

@@ -7,6 +7,7 @@
 
 use std::sync::Arc;
 
+use crate::explore::error::Asymmetry;
 use crate::explore::packed::interned::{Interned, Lookup};
 use crate::explore::packed::node_values::{NodeValues, timer_words};
 use crate::explore::packed::rows::Rows;
@@ -470,7 +471,7 @@ impl<'a> Values<'a> {
         node: usize,
         input: u32,
         slots: &[u32],
-    ) -> Result<(), String> {
+    ) -> Result<(), Asymmetry> {
         let mut cache = tables.input_guard.take().expect("inputs are allowed by a function");
         let locals: Vec<u32> = super::expand::locals(tables, slots).collect();
         let (row, column) = match cache.subjects.get(input as usize) {

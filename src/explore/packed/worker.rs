@@ -8,6 +8,7 @@ use std::ops::Range;
 use indexmap::IndexSet;
 use rustc_hash::FxBuildHasher;
 
+use crate::explore::error::Asymmetry;
 use crate::explore::packed::candidates::{Candidates, SuccessorOrigin};
 use crate::explore::packed::commit::NewStates;
 use crate::explore::packed::expand::{Expander, ExpansionResult};
@@ -44,7 +45,7 @@ pub(super) struct Worker<W> {
     /// A cache of successors that are outside a constraint on global states.
     pub(super) outside_cache: IndexSet<W, FxBuildHasher>,
     /// Why the constraint is not symmetric, if it is not.
-    pub(super) asymmetry: Option<String>,
+    pub(super) asymmetry: Option<Asymmetry>,
     pub(super) new: NewStates,
 }
 

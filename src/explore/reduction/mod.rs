@@ -4,6 +4,7 @@
 mod race;
 mod unordered;
 
+use crate::explore::error::{ExploreError, Fallback};
 use crate::explore::packed::reduced::Rules;
 use crate::explore::{Exploration, Limits, packed};
 use crate::observer::Observer;
@@ -24,7 +25,7 @@ pub(super) fn explore(
     scenario: &AnyScenario,
     limits: &Limits,
     observer: &mut dyn Observer,
-) -> Result<Exploration, String> {
+) -> Result<Exploration, ExploreError> {
     let reduced = qualify(scenario, limits).and_then(|()| {
         scenario.validate()?;
         // Only invariants that `Limits::only` leaves out can need the full search.
@@ -38,7 +39,7 @@ pub(super) fn explore(
         Ok(explored)
     });
     reduced.or_else(|reason| {
-        Ok(not_reduced(scenario, packed::explore(scenario, limits, observer)?, &reason))
+        Ok(not_reduced(scenario, packed::explore(scenario, limits, observer)?, &reason.to_string()))
     })
 }
 
@@ -54,7 +55,7 @@ fn try_reduced(
     scenario: &AnyScenario,
     limits: &Limits,
     observer: &mut dyn Observer,
-) -> Result<Exploration, String> {
+) -> Result<Exploration, Fallback> {
     // A search for all violations only needs to learn whether any step is possible.
     let shallow_states = if limits.all_invariants { 2 } else { SHALLOW_STATES };
     let states = Some(limits.states.unwrap_or(usize::MAX).min(shallow_states));
@@ -88,7 +89,7 @@ fn not_reduced(scenario: &AnyScenario, mut full: Exploration, reason: &str) -> E
 }
 
 /// Checks the conditions that are known before the search. The error names one that fails.
-pub(super) fn qualify(scenario: &AnyScenario, limits: &Limits) -> Result<(), String> {
+pub(super) fn qualify(scenario: &AnyScenario, limits: &Limits) -> Result<(), Fallback> {
     let protocol = &scenario.protocol;
     let runtime = protocol.runtime();
     let obstacles = [
@@ -112,16 +113,16 @@ pub(super) fn qualify(scenario: &AnyScenario, limits: &Limits) -> Result<(), Str
         (limits.peers.is_some(), "the search runs on several machines"),
     ];
     if let Some((_, reason)) = obstacles.iter().find(|(applies, _)| *applies) {
-        return Err((*reason).to_string());
+        return Err(Fallback::unsupported(*reason));
     }
     for invariant in &scenario.invariants {
         if limits.only.as_ref().is_none_or(|only| only == invariant.name)
             && let Some(reason) = needs_full_search(scenario, invariant)
         {
-            return Err(format!(
+            return Err(Fallback::unsupported(format!(
                 "`{}` {reason} (--only can select another invariant)",
                 invariant.name
-            ));
+            )));
         }
     }
     Ok(())

@@ -2,6 +2,7 @@
 //!
 //! Both get the same amount of work, so together they cost about twice as much as the faster one.
 
+use crate::explore::error::Fallback;
 use crate::explore::paused::{PausedSearch, TAKEN_OVER};
 use crate::explore::{Exploration, Limits, packed};
 use crate::observer::{DiskUse, Observer, Progress};
@@ -27,11 +28,12 @@ impl<'a> Race<'a> {
         scenario: &AnyScenario,
         limits: Limits,
         observer: &'a mut dyn Observer,
-    ) -> Result<Race<'a>, String> {
+    ) -> Result<Race<'a>, Fallback> {
         let max_full_bytes = limits.bytes.map_or(usize::MAX, |bytes| bytes / 3);
         let scenario = scenario.clone();
         let search = move |pausing: &mut dyn Observer| packed::explore(&scenario, &limits, pausing);
-        let full = PausedSearch::new(0, search).map_err(|error| error.to_string())?;
+        let full = PausedSearch::new(0, search)
+            .map_err(|error| Fallback::Unsupported(error.to_string()))?;
         Ok(Race { observer, lead: -HEAD_START, full_bytes: 0, max_full_bytes, full })
     }
 

@@ -6,6 +6,7 @@
 
 use splitbrain_invariants::interrupt::Interrupt;
 
+use crate::explore::error::Fallback;
 use crate::explore::packed::reduced::Rules;
 use crate::explore::reach::reach;
 use crate::explore::reduction::race::Race;
@@ -32,17 +33,19 @@ pub(super) fn explore(
     limits: &Limits,
     rules: Rules,
     observer: &mut dyn Observer,
-) -> Result<Exploration, String> {
+) -> Result<Exploration, Fallback> {
     let walks = (0..WALKS).map(|run| walk(scenario, (0, run), WALK_STEPS));
     if with_duplicates(|| Ok(walks.into_iter().any(|trace| counts_copies(scenario, &trace))))? {
-        return Err("each copy of a duplicated message would change its receiver".to_string());
+        return Err(Fallback::unsupported(
+            "each copy of a duplicated message would change its receiver",
+        ));
     }
     let on_sets = AnyScenario { links: Links::Set, ..scenario.clone() };
     let half = Limits { bytes: limits.bytes.map(|bytes| bytes / 2), ..limits.clone() };
     let mut race = Race::new(scenario, limits.for_auxiliary_search(), observer)?;
     let reduced = with_duplicates(|| packed::explore_reduced(&on_sets, &half, rules, &mut race));
     let reason = match reduced.and_then(|reduced| confirm_violations(scenario, reduced)) {
-        _ if race.full_has_won() => ENDED_FIRST.to_string(),
+        _ if race.full_has_won() => Fallback::unsupported(ENDED_FIRST),
         Ok(explored) => {
             return match race.stop_full() {
                 _ if !explored.searched.facts.is_reduced() => Ok(explored),
@@ -57,17 +60,17 @@ pub(super) fn explore(
         Err(reason) if limits.checkpoint.is_some() => return Err(reason),
         Err(reason) => reason,
     };
-    race.finish_full().map(|full| not_reduced(scenario, full, &reason)).ok_or(reason)
+    race.finish_full().map(|full| not_reduced(scenario, full, &reason.to_string())).ok_or(reason)
 }
 
 /// Runs work on set links. It may reach states that the scenario's own links cannot, and in which
 /// any function of the user may panic or give up.
-fn with_duplicates<T>(work: impl FnOnce() -> Result<T, String>) -> Result<T, String> {
+fn with_duplicates<T>(work: impl FnOnce() -> Result<T, Fallback>) -> Result<T, Fallback> {
     match Interrupt::default().run(|| try_user_code(work)) {
         Ok(Ok(result)) => result,
-        Ok(Err(Panic { message: reason, .. })) | Err(reason) => {
-            Err(format!("the model fails if messages are duplicated: {reason}"))
-        }
+        Ok(Err(Panic { message: reason, .. })) | Err(reason) => Err(Fallback::unsupported(
+            format!("the model fails if messages are duplicated: {reason}"),
+        )),
     }
 }
 
@@ -104,18 +107,18 @@ fn counts_copies(scenario: &AnyScenario, trace: &[AnyStep]) -> bool {
 fn confirm_violations(
     scenario: &AnyScenario,
     explored: Exploration,
-) -> Result<Exploration, String> {
+) -> Result<Exploration, Fallback> {
     if matches!(explored.searched.obsolete_messages, ObsoleteMessages::Refuted { .. }) {
-        return Err("Protocol::ignores is wrong if messages are duplicated".to_string());
+        return Err(Fallback::unsupported("Protocol::ignores is wrong if messages are duplicated"));
     }
     if let Some(
         StopReason::MemoryLimit(_) | StopReason::StateLimit(_) | StopReason::TooManyStates,
     ) = explored.searched.facts.stop
     {
-        return Err("there are too many states if messages are duplicated".to_string());
+        return Err(Fallback::unsupported("there are too many states if messages are duplicated"));
     }
     if explored.exhausted && explored.transitions == 0 {
-        return Err("only faults of the links can happen".to_string());
+        return Err(Fallback::unsupported("only faults of the links can happen"));
     }
     for found in &explored.found {
         let name = &found.invariant;
@@ -123,7 +126,9 @@ fn confirm_violations(
             let violation = found.violation();
             let run = || DuplicatedRun { violation, trace: found.trace.clone() };
             scenario.protocol.duplicated_run().get_or_init(run);
-            return Err(format!("`{name}` is violated if messages are duplicated"));
+            return Err(Fallback::unsupported(format!(
+                "`{name}` is violated if messages are duplicated"
+            )));
         }
     }
     Ok(explored)
@@ -136,7 +141,7 @@ fn confirm_goals(
     mut explored: Exploration,
     full: Option<&Exploration>,
     observer: &mut dyn Observer,
-) -> Result<Exploration, String> {
+) -> Result<Exploration, Fallback> {
     for (index, (goal, depth)) in explored.goals.iter_mut().enumerate() {
         // The initial state has the same nodes on both kinds of link.
         if *depth <= Some(0) || full.is_some_and(|full| full.goals[index].1.is_some()) {
@@ -154,7 +159,9 @@ fn confirm_goals(
         });
         // A state inside the prefix reaches no goal.
         if !run.is_ok_and(|run| run.len() > explored.begun_at) {
-            return Err(format!("the goal `{goal}` was not confirmed without duplicated messages"));
+            return Err(Fallback::unsupported(format!(
+                "the goal `{goal}` was not confirmed without duplicated messages"
+            )));
         }
     }
     Ok(explored)

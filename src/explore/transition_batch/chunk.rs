@@ -6,6 +6,7 @@ use std::sync::atomic::AtomicU32;
 use splitbrain_invariants::interrupt::Interrupt;
 
 use super::{BatchContext, INDEX_BITS, MIN_BATCH, NEXT_CANDIDATE, chunk_and_index, id_of};
+use crate::explore::error::Fallback;
 use crate::explore::findings::Parent;
 use crate::explore::liveness::state_graph::StateGraph;
 use crate::explore::mapped_steps::MappedSteps;
@@ -77,7 +78,7 @@ pub(super) enum ChunkBailout {
     /// The states have a finding, or too many successors.
     Finding,
     /// `next` panicked or was nondeterministic when the state with this number was expanded.
-    Failure(usize, String),
+    Failure(usize, Fallback),
 }
 
 /// The candidates that one thread has found in a batch.

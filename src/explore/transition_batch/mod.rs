@@ -29,6 +29,7 @@ use splitbrain_invariants::interrupt::Interrupt;
 pub(super) use self::chunk::StateChunk;
 use self::chunk::{ChunkBailout, FoundCandidates, Selection};
 use crate::explore::Limits;
+use crate::explore::error::Fallback;
 use crate::explore::findings::{Findings, POLL_INTERVAL};
 use crate::explore::mapped_steps::MappedSteps;
 use crate::explore::transition_worker::TransitionWorker;
@@ -106,7 +107,7 @@ pub(super) struct TransitionBatch {
     /// No batch starts before this state.
     serial_until: usize,
     /// The first state in which a thread saw `next` fail, and why. It may not fail again.
-    failure: Option<(usize, String)>,
+    failure: Option<(usize, Fallback)>,
 }
 
 impl TransitionBatch {
@@ -146,7 +147,7 @@ impl TransitionBatch {
     }
 
     /// Fails if a thread saw `next` fail in this state.
-    pub(super) fn check_failure(&self, index: usize) -> Result<(), String> {
+    pub(super) fn check_failure(&self, index: usize) -> Result<(), Fallback> {
         self.failure
             .iter()
             .find(|(state, _)| *state == index)

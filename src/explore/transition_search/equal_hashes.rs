@@ -1,6 +1,7 @@
 //! States of an adapted model that are different, but have the same hash.
 
 use super::TransitionSearch;
+use crate::explore::error::Fallback;
 use crate::scenario::facts::Note;
 
 /// The mean number of states with the hash of a state from which it is faster to format each state
@@ -15,7 +16,7 @@ const MIN_STATES: usize = 256;
 impl TransitionSearch<'_> {
     /// Changes to better hashes if many are equal. It is called as a level begins with the state
     /// `next`, so that the result does not depend on the threads.
-    pub(super) fn spread_equal_hashes(&mut self, next: usize) -> Result<(), String> {
+    pub(super) fn spread_equal_hashes(&mut self, next: usize) -> Result<(), Fallback> {
         let states = self.parents.len();
         let joins = self.findings.transitions.saturating_sub((states - self.starts) as u64);
         let is_early = joins < MIN_JOINS && states < MIN_STATES;
@@ -39,7 +40,7 @@ impl TransitionSearch<'_> {
 
     /// Returns whether the last steps before the state `next` reach known states only with the same
     /// text. `Debug` may show a field that `==` omits.
-    fn equal_states_print_alike(&mut self, next: usize) -> Result<bool, String> {
+    fn equal_states_print_alike(&mut self, next: usize) -> Result<bool, Fallback> {
         for index in next.saturating_sub(SAMPLE)..next {
             let successors = self.worker.expand(&self.stored, index)?;
             let expander = &mut self.worker.expander;

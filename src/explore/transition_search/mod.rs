@@ -21,6 +21,7 @@ use std::time::Duration;
 
 use crate::explore::coverage::parts::Table;
 use crate::explore::coverage::{Coverage, MOST, NodeStates, ValueSummary, debug_fields};
+use crate::explore::error::Fallback;
 use crate::explore::findings::{Findings, Parent, Search, SearchEnd, Weights};
 use crate::explore::liveness::state_graph::StateGraph;
 use crate::explore::liveness::{GraphExtent, LivenessCheck, LivenessResult};
@@ -36,6 +37,7 @@ use crate::scenario::facts::{Note, StopReason};
 use crate::scenario::{Bound, RefinementKind, Scope, TimerBound, Violation};
 use crate::system::untyped::{AnyProtocol, AnyScenario, AnyState, AnyStep};
 use crate::system::{LastStep, LivenessViolation, SearchState};
+use crate::util::errors::Stopped;
 use crate::util::shape::Shape;
 
 /// Returns whether this search can check the scenario: everything that matters is in the system's
@@ -150,16 +152,18 @@ pub(super) struct TransitionSearch<'a> {
 }
 
 impl<'a> Search<'a> for TransitionSearch<'a> {
+    type Error = Fallback;
+
     const LIMITS_STARTS: bool = false;
 
     fn begin(
         scenario: &'a AnyScenario,
         limits: &'a Limits,
         prefix: &[AnyStep],
-    ) -> Result<Self, String> {
+    ) -> Result<Self, Fallback> {
         let (start, _) = SearchState::after_trace(scenario, prefix);
         if start.panicked.is_some() || !start.world.nodes[0].up {
-            return Err("its node is not running in the initial state".to_string());
+            return Err(Fallback::unsupported("its node is not running in the initial state"));
         }
         let system = system(scenario).expect("a transition system");
         let worker = TransitionWorker::new(scenario, &start);
@@ -200,7 +204,11 @@ impl<'a> Search<'a> for TransitionSearch<'a> {
         Ok(search)
     }
 
-    fn run(&mut self, observer: &mut dyn Observer, _: Option<usize>) -> Result<SearchEnd, String> {
+    fn run(
+        &mut self,
+        observer: &mut dyn Observer,
+        _: Option<usize>,
+    ) -> Result<SearchEnd, Fallback> {
         let mut index = 0;
         while index < self.parents.len() {
             if self.findings.is_done(self.limits) {
@@ -236,7 +244,7 @@ impl<'a> Search<'a> for TransitionSearch<'a> {
         self.bytes_with(0)
     }
 
-    fn for_each_world(&self, visit: &mut OriginVisitor<'_>) -> Result<(), String> {
+    fn for_each_world(&self, visit: &mut OriginVisitor<'_>) -> Result<(), Stopped> {
         let mut world = self.worker.current.world.clone();
         for number in 0..self.states() {
             world.nodes[0] = Shared::new(self.system.node(&self.state(number)));
@@ -283,7 +291,7 @@ impl TransitionSearch<'_> {
     }
 
     /// Expands state `index`, or a chunk of states that begins with it. Returns the next state.
-    fn advance(&mut self, index: usize, observer: &dyn Observer) -> Result<usize, String> {
+    fn advance(&mut self, index: usize, observer: &dyn Observer) -> Result<usize, Fallback> {
         if self.limits.threads > 1 {
             if self.batch.peek().is_none() {
                 self.start_batch(index, observer);
@@ -361,7 +369,7 @@ impl TransitionSearch<'_> {
     }
 
     /// Takes every enabled step of a state. Fails if another search must be used.
-    fn expand(&mut self, index: usize) -> Result<(), String> {
+    fn expand(&mut self, index: usize) -> Result<(), Fallback> {
         let depth = self.findings.depth_of(index);
         let successors = self.worker.expand(&self.stored, index)?;
         let at_max_depth = self.at_max_depth(depth);
@@ -404,7 +412,7 @@ impl TransitionSearch<'_> {
         index: usize,
         successors: usize,
         at_max_depth: bool,
-    ) -> Result<(), String> {
+    ) -> Result<(), Fallback> {
         let Some(steps) = &mut self.mapped_steps else { return Ok(()) };
         let unchanged = &mut self.findings.unchanged_monitors;
         let from = at_max_depth.then_some(self.outside);
@@ -419,7 +427,7 @@ impl TransitionSearch<'_> {
     }
 
     /// Records a violation in the state that is being checked, unless its invariant has one.
-    fn record_violation(&mut self, violation: Violation, parent: Parent) -> Result<(), String> {
+    fn record_violation(&mut self, violation: Violation, parent: Parent) -> Result<(), Fallback> {
         if self.findings.is_new(&violation) {
             let mut trace = self.checked_trace(parent.state as usize)?;
             trace.push(self.step(parent, &self.worker.current.world.nodes[0].state)?);
@@ -435,7 +443,7 @@ impl TransitionSearch<'_> {
         index: usize,
         successors: usize,
         depth: Option<u32>,
-    ) -> Result<(), String> {
+    ) -> Result<(), Fallback> {
         for successor in 0..successors {
             let mut target = self.target(successor);
             match (target, depth) {
@@ -469,7 +477,7 @@ impl TransitionSearch<'_> {
         &mut self,
         extent: GraphExtent,
         observer: &mut dyn Observer,
-    ) -> Result<(), String> {
+    ) -> Result<(), Fallback> {
         let Some(check) = self.liveness.take() else { return Ok(()) };
         self.batch.finish(&mut self.stored);
         let mut holding = Vec::new();
@@ -490,9 +498,9 @@ impl TransitionSearch<'_> {
                 levels: &self.findings.levels,
                 deepest: self.scenario.depth,
             };
-            let poll = &mut || observer.look(&progress).map_or(Ok(()), Err);
+            let poll = &mut || observer.look(&progress).map_or(Ok(()), |why| Err(Stopped(why)));
             let result = check.check(name, self.starts, extent, poll);
-            match result.unwrap_or_else(LivenessResult::Unknown) {
+            match result.unwrap_or_else(|Stopped(why)| LivenessResult::Unknown(why)) {
                 LivenessResult::Violated { start, steps, prefix } if has_key(self.scenario) => {
                     let trace = self.real_lasso(start, &steps, prefix)?;
                     self.confirm(name, trace, UNCONFIRMED_LASSO);
@@ -537,7 +545,7 @@ impl TransitionSearch<'_> {
 
     /// Gives up the graph after a predicate panicked in a state. That violates the properties which
     /// depend on the predicate.
-    fn abandon_liveness(&mut self, index: usize, panicked: &Panic) -> Result<(), String> {
+    fn abandon_liveness(&mut self, index: usize, panicked: &Panic) -> Result<(), Fallback> {
         self.liveness = None;
         let trace = self.checked_trace(index)?;
         let reason = format!("a check panicked: {}", panicked.message);
@@ -549,7 +557,7 @@ impl TransitionSearch<'_> {
     }
 
     /// Checks a new successor, and stores it if it is within the state constraint.
-    fn check_and_store(&mut self, parent: Parent, depth: u32) -> Result<(), String> {
+    fn check_and_store(&mut self, parent: Parent, depth: u32) -> Result<(), Fallback> {
         let successor = parent.successor as usize;
         self.worker.enter_successor(successor)?;
         for violation in self.worker.current.failures(self.scenario, LastStep::at(NodeId(0), None))
@@ -575,7 +583,7 @@ impl TransitionSearch<'_> {
         parent: Parent,
         depth: u32,
         panics: Vec<Violation>,
-    ) -> Result<(), String> {
+    ) -> Result<(), Fallback> {
         let number = self.states();
         self.findings.quiescent += 1;
         if self.findings.levels.len() as u32 <= depth {

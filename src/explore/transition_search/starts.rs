@@ -3,6 +3,7 @@
 use std::iter::once;
 use std::sync::Arc;
 
+use crate::explore::error::Fallback;
 use crate::explore::findings::Parent;
 use crate::explore::transition_search::TransitionSearch;
 use crate::protocol::node::try_user_code;
@@ -15,7 +16,7 @@ use crate::system::untyped::AnyStep;
 
 impl TransitionSearch<'_> {
     /// Stores the initial states within the state constraint, or all if there are none.
-    pub(super) fn store_starts(&mut self) -> Result<(), String> {
+    pub(super) fn store_starts(&mut self) -> Result<(), Fallback> {
         let has_excluded = self.visit_starts(true)?;
         if self.starts == 0 {
             self.visit_starts(false)?;
@@ -32,15 +33,17 @@ impl TransitionSearch<'_> {
     }
 
     /// Checks and stores each initial state. Returns whether the constraint has excluded one.
-    fn visit_starts(&mut self, is_constrained: bool) -> Result<bool, String> {
+    fn visit_starts(&mut self, is_constrained: bool) -> Result<bool, Fallback> {
         let states = if self.prefix.is_empty() {
             self.worker.current.watches = Arc::new(initial_monitors(self.scenario));
-            try_user_code(|| self.system.initial_states(0)).map_err(|panic| panic.message)?
+            try_user_code(|| self.system.initial_states(0))
+                .map_err(|panic| Fallback::Unsupported(panic.message))?
         } else {
             Box::new(once(self.worker.current.world.nodes[0].state.clone()))
         };
         self.listed_starts = states.len();
-        let count = u32::try_from(states.len()).map_err(|error| error.to_string())?;
+        let count = u32::try_from(states.len())
+            .map_err(|error| Fallback::Unsupported(error.to_string()))?;
 
         let mut has_excluded = false;
         for (index, state) in (0..count).zip(states) {

@@ -1,5 +1,6 @@
 //! Turns the paths of the search into steps. It stores no actions, so each step is taken again.
 
+use crate::explore::error::Fallback;
 use crate::explore::findings::Parent;
 use crate::explore::transition_search::TransitionSearch;
 use crate::explore::transition_worker::IMPURE;
@@ -16,7 +17,7 @@ type Edge = (Parent, usize);
 
 impl TransitionSearch<'_> {
     /// Returns the steps to a state. Fails if one of them now leads to a different state.
-    pub(super) fn checked_trace(&self, state: usize) -> Result<Vec<AnyStep>, String> {
+    pub(super) fn checked_trace(&self, state: usize) -> Result<Vec<AnyStep>, Fallback> {
         let (start, path) = Parent::path(&self.parents, state);
         let targets = path.iter().skip(1).map(|next| next.state as usize).chain([state]);
         self.trace_of(start, path.iter().copied().zip(targets).collect())
@@ -28,7 +29,7 @@ impl TransitionSearch<'_> {
         &mut self,
         start: usize,
         steps: &[usize],
-    ) -> Result<Vec<AnyStep>, String> {
+    ) -> Result<Vec<AnyStep>, Fallback> {
         let edges = self.edges_along(start, steps)?;
         self.trace_of(start, edges)
     }
@@ -40,7 +41,7 @@ impl TransitionSearch<'_> {
         start: usize,
         steps: &[usize],
         prefix: usize,
-    ) -> Result<Vec<AnyStep>, String> {
+    ) -> Result<Vec<AnyStep>, Fallback> {
         let edges = self.edges_along(start, steps)?;
         let (mut part, cycle) = edges.split_at(prefix);
         let mut trace = self.steps_to_start(start);
@@ -65,7 +66,7 @@ impl TransitionSearch<'_> {
         &mut self,
         state: &mut AnyState,
         (parent, to): Edge,
-    ) -> Result<Option<AnyStep>, String> {
+    ) -> Result<Option<AnyStep>, Fallback> {
         let mut alone = StoredStates::new(&*self.worker.expander, false);
         self.worker.expander.begin_with(&mut alone, state.as_any());
         let successors = self.worker.expand(&alone, 0)?;
@@ -79,20 +80,23 @@ impl TransitionSearch<'_> {
         self.step_from(&from, successor, state).map(Some)
     }
 
-    fn edges_along(&mut self, start: usize, steps: &[usize]) -> Result<Vec<Edge>, String> {
+    fn edges_along(&mut self, start: usize, steps: &[usize]) -> Result<Vec<Edge>, Fallback> {
         let mut edges = Vec::new();
         let mut index = start;
         for &step in steps {
             let successors = self.worker.expand(&self.stored, index)?;
             let targets = (0..successors).filter_map(|nth| Some((nth as u32, self.target(nth)?)));
-            let (successor, to) = targets.filter(|(_, to)| *to != index).nth(step).ok_or(IMPURE)?;
+            let (successor, to) = targets
+                .filter(|(_, to)| *to != index)
+                .nth(step)
+                .ok_or_else(|| Fallback::unsupported(IMPURE))?;
             edges.push((Parent { state: index as u32, successor }, to));
             index = to;
         }
         Ok(edges)
     }
 
-    fn trace_of(&self, start: usize, edges: Vec<Edge>) -> Result<Vec<AnyStep>, String> {
+    fn trace_of(&self, start: usize, edges: Vec<Edge>) -> Result<Vec<AnyStep>, Fallback> {
         let mut trace = self.steps_to_start(start);
         for (parent, to) in edges {
             trace.push(self.step(parent, &self.state(to))?);
@@ -101,7 +105,7 @@ impl TransitionSearch<'_> {
     }
 
     /// Returns the step from a stored state to its successor `to`.
-    pub(super) fn step(&self, parent: Parent, to: &AnyState) -> Result<AnyStep, String> {
+    pub(super) fn step(&self, parent: Parent, to: &AnyState) -> Result<AnyStep, Fallback> {
         self.step_from(&self.state(parent.state as usize), parent.successor as usize, to)
     }
 
@@ -111,7 +115,7 @@ impl TransitionSearch<'_> {
         from: &AnyState,
         successor: usize,
         to: &AnyState,
-    ) -> Result<AnyStep, String> {
+    ) -> Result<AnyStep, Fallback> {
         let rerun = || {
             let mut node = self.system.node(from);
             let mut expander = self.system.expander(&node.state);
@@ -132,6 +136,6 @@ impl TransitionSearch<'_> {
             let act = AnyAct::Timeout(node.timers.get(action)?.0.clone());
             Some(AnyStep { choices, ..AnyStep::new(NodeId(0), act) })
         };
-        Ok(try_user_code(rerun).ok().flatten().ok_or(IMPURE)?)
+        try_user_code(rerun).ok().flatten().ok_or_else(|| Fallback::unsupported(IMPURE))
     }
 }

@@ -8,6 +8,7 @@ use super::LiveRun;
 use super::conditions::{Change, Conditions};
 use crate::counterexample::write_whole;
 use crate::play::Play;
+use crate::play::SaveError;
 use crate::protocol::{Protocol, Span};
 use crate::scenario::Scenario;
 use crate::simulate::run::watched::{RunEnd, WatchedRun};
@@ -33,10 +34,12 @@ pub fn save_simulation<P: Protocol>(
     plan: &Plan,
     (seed, run): (u64, u64),
     path: impl AsRef<Path>,
-) -> Result<(), String> {
-    plan.validate_for(scenario).map_err(|error| error.to_string())?;
-    let page = Play::new(scenario, &[]).simulating(plan, (seed, run)).live("")?.page(usize::MAX)?;
-    write_whole(path.as_ref(), &page).map_err(|error| error.to_string())
+) -> Result<(), SaveError> {
+    plan.validate_for(scenario)?;
+
+    let play = Play::new(scenario, &[]).simulating(plan, (seed, run));
+    let page = play.live("").and_then(|mut live| live.page(usize::MAX));
+    Ok(write_whole(path.as_ref(), &page.map_err(SaveError::NotPlayable)?)?)
 }
 
 impl Play {

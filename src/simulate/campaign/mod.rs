@@ -44,6 +44,7 @@ use crate::scenario::facts::{Note, ProgramCounts, TailRuns};
 use crate::scenario::unreplayable::UnreplayableRun;
 use crate::scenario::verdict::{Evidence, Omission, Verdict};
 use crate::scenario::{InvariantKind, Scenario, Violation};
+use crate::simulate::SimulateError;
 use crate::simulate::campaign::announcement::Announcement;
 pub(crate) use crate::simulate::campaign::announcement::Preview;
 use crate::simulate::campaign::fitted::Fitted;
@@ -269,7 +270,7 @@ pub(crate) fn simulate(
     sampler: Sampler,
     Extras { known, max_steps, preview, write_file }: Extras<'_>,
     observer: &mut dyn Observer,
-) -> Result<Simulation, String> {
+) -> Result<Simulation, SimulateError> {
     let campaign = &campaign.numbered_for(sampler);
     let mut runner = Runner::new(scenario, campaign, sampler)?;
     runner.known.splice(..0, known);
@@ -280,8 +281,9 @@ pub(crate) fn simulate(
     let mut kinds = FailureKinds::new(scenario, campaign.keeps);
     let mut stopped = None;
     if let Some(results) = &campaign.from
-        && let Resumed::Interrupted(why) =
-            totals.resume(results, &runner, &mut kinds, &observer.interrupt(Duration::ZERO))?
+        && let Resumed::Interrupted(why) = totals
+            .resume(results, &runner, &mut kinds, &observer.interrupt(Duration::ZERO))
+            .map_err(SimulateError::CannotResume)?
     {
         stopped = Some(why);
     }

@@ -6,7 +6,7 @@ use splitbrain_invariants::interrupt::{Interrupt, abandon};
 
 use crate::protocol::Span;
 use crate::recovery::UndecidedTrace;
-use crate::scenario::Violation;
+use crate::scenario::{InvalidScenario, Violation};
 use crate::scenario::audit::KnownViolation;
 use crate::scenario::facts::TailRuns;
 use crate::scenario::unreplayable::UnreplayableRun;
@@ -27,6 +27,7 @@ use crate::simulate::run::PreparedScenario;
 use crate::simulate::run::allowance::Allowance;
 use crate::simulate::run::outcome::{Outcome, RunResult};
 use crate::simulate::run::recovery_check::checks_liveness;
+use crate::simulate::{SimulateError, UnsuitablePlans};
 use crate::system::Replay;
 use crate::system::Unaccepted;
 use crate::system::replay::{prefix, replay};
@@ -113,20 +114,23 @@ impl<'a> Runner<'a> {
         scenario: &'a AnyScenario,
         campaign: &'a Campaign,
         sampler: Sampler,
-    ) -> Result<Runner<'a>, String> {
+    ) -> Result<Runner<'a>, SimulateError> {
         scenario.validate()?;
         check_prefix(scenario)?;
-        campaign.only.as_deref().map_or(Ok(()), |only| scenario.require_property(only))?;
+        if let Some(only) = &campaign.only {
+            scenario.require_property(only).map_err(SimulateError::UnknownProperty)?;
+        }
+
         let strategy = PlanStrategy::of(scenario).under(&campaign.plans, scenario)?;
         if sampler == Sampler::Paced && !campaign.plans.allow_pacing() {
             let why = "a written plan and the presets `calm` and `jepsen` fix when faults occur, so \
                        their runs cannot be paced";
-            return Err(why.to_string());
+            return Err(UnsuitablePlans(why.to_string()).into());
         }
         if sampler == Sampler::Tail && !strategy.has_tail_runs() {
             let why = "tail runs need a model that allows pauses or slow links, and neither a \
                        written plan nor a preset";
-            return Err(why.to_string());
+            return Err(UnsuitablePlans(why.to_string()).into());
         }
 
         let adds_paced =
@@ -402,7 +406,7 @@ impl<'a> Runner<'a> {
 }
 
 /// Returns an error if a run cannot take the steps of the prefix. A violation among them fails the run.
-pub(crate) fn check_prefix(scenario: &AnyScenario) -> Result<(), String> {
+pub(crate) fn check_prefix(scenario: &AnyScenario) -> Result<(), InvalidScenario> {
     match scenario.prefix.as_ref().map(|(_, steps)| replay(scenario, steps, None)) {
         Some(Replay::WentAnotherWay(_)) => prefix(scenario).map(drop),
         Some(Replay::RanToEnd | Replay::Breaks { .. }) | None => Ok(()),

@@ -6,6 +6,7 @@ use std::str::FromStr;
 use rand_chacha::ChaCha8Rng;
 use serde::{Deserialize, Serialize};
 
+use crate::util::errors::ParseError;
 use crate::util::random::{Purpose, stream};
 use crate::util::words::pluralize;
 
@@ -50,15 +51,17 @@ impl Sampler {
 
 /// Parses `timed`, `paced`, `tail` or `no-tail`.
 impl FromStr for Sampler {
-    type Err = String;
+    type Err = ParseError;
 
-    fn from_str(text: &str) -> Result<Sampler, String> {
+    fn from_str(text: &str) -> Result<Sampler, ParseError> {
         match text {
             "timed" => Ok(Sampler::Timed),
             "paced" => Ok(Sampler::Paced),
             "tail" => Ok(Sampler::Tail),
             "no-tail" => Ok(Sampler::NoTail),
-            _ => Err("choose `timed`, `paced`, `tail` or `no-tail`, or leave it out".to_string()),
+            _ => Err(ParseError(
+                "choose `timed`, `paced`, `tail` or `no-tail`, or leave it out".to_string(),
+            )),
         }
     }
 }
@@ -180,9 +183,9 @@ impl fmt::Display for RunId {
 
 /// Parses `17`, `17.2` or `19.t2`.
 impl FromStr for RunId {
-    type Err = String;
+    type Err = ParseError;
 
-    fn from_str(text: &str) -> Result<RunId, String> {
+    fn from_str(text: &str) -> Result<RunId, ParseError> {
         let parse = || match text.split_once('.') {
             None => Some(RunId::of(text.parse().ok()?)),
             Some((run, index)) => {
@@ -193,7 +196,9 @@ impl FromStr for RunId {
                 (run < STRIDE && index < PACED_PER_TIMED).then_some(kind(run, index))
             }
         };
-        parse().ok_or_else(|| "write a run such as 17, 17.2 (paced) or 19.t2 (tail)".to_string())
+        parse().ok_or_else(|| {
+            ParseError("write a run such as 17, 17.2 (paced) or 19.t2 (tail)".to_string())
+        })
     }
 }
 

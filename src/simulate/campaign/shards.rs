@@ -131,7 +131,7 @@ fn runner<'a>(
     if let Some(capture) = capture_in(scenario) {
         return Err(capture.refusal("shards"));
     }
-    Runner::new(scenario, campaign, sampler)
+    Ok(Runner::new(scenario, campaign, sampler)?)
 }
 
 impl CampaignState {

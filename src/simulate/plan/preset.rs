@@ -6,9 +6,11 @@ use std::str::FromStr;
 use crate::protocol::Protocol;
 use crate::scenario::{FaultKinds, Scenario};
 use crate::simulate::RunKey;
+use crate::simulate::UnsuitablePlans;
 use crate::simulate::campaign::runner::sampled_plan;
 use crate::simulate::plan::Plan;
 use crate::simulate::plan::strategy::PlanStrategy;
+use crate::util::errors::ParseError;
 
 /// Where the plans of a campaign's runs come from.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -137,12 +139,12 @@ impl fmt::Display for Preset {
 }
 
 impl FromStr for Preset {
-    type Err = String;
+    type Err = ParseError;
 
-    fn from_str(text: &str) -> Result<Preset, String> {
+    fn from_str(text: &str) -> Result<Preset, ParseError> {
         Preset::ALL.into_iter().find(|preset| preset.name() == text).ok_or_else(|| {
             let names = Preset::ALL.map(Preset::name).join(", ");
-            format!("there is no preset `{text}`; choose one of: {names}")
+            ParseError(format!("there is no preset `{text}`; choose one of: {names}"))
         })
     }
 }
@@ -158,7 +160,7 @@ pub fn plan_under<P: Protocol>(
     plans: &Plans,
     seed: u64,
     run: u64,
-) -> Result<Plan, String> {
+) -> Result<Plan, UnsuitablePlans> {
     let strategy = PlanStrategy::of(scenario).under(plans, scenario)?;
     Ok(sampled_plan(&scenario.erased(), &strategy, RunKey::decode(seed, run)))
 }

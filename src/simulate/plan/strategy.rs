@@ -8,6 +8,7 @@ use crate::protocol::{NodeId, Protocol, Span, Units};
 use crate::scenario::lasting::LastingFaults;
 use crate::scenario::simulation::MinAvailable;
 use crate::scenario::{FaultKinds, Scenario};
+use crate::simulate::UnsuitablePlans;
 use crate::simulate::plan::availability::FaultFilter;
 use crate::simulate::plan::latency::Latency;
 use crate::simulate::plan::nemesis::TIME_SCALE;
@@ -132,27 +133,31 @@ impl PlanStrategy {
         mut self,
         plans: &Plans,
         scenario: &Scenario<P>,
-    ) -> Result<PlanStrategy, String> {
+    ) -> Result<PlanStrategy, UnsuitablePlans> {
         match plans {
             Plans::Drawn => {}
             Plans::Preset(preset) => {
                 self.kinds = preset.kinds(self.kinds);
                 if self.lacks_faults_of(*preset) && !scenario.has_explicit_kinds() {
-                    return Err(format!(
+                    return Err(UnsuitablePlans(format!(
                         "it allows no fault of the preset `{preset}`: allow some \
                          (Scenario::faults, Scenario::clocks, SimulationConfig::fault_kinds), or choose \
                          another preset"
-                    ));
+                    )));
                 }
             }
-            Plans::Given(plan) => plan.validate_for(scenario).map_err(|error| error.to_string())?,
+            Plans::Given(plan) => {
+                plan.validate_for(scenario).map_err(|error| UnsuitablePlans(error.to_string()))?
+            }
         }
         let FaultKinds { loss, partitions, patterns, .. } = self.kinds;
         let is_sampled = !matches!(plans, Plans::Given(_));
         if is_sampled && scenario.lost_only_when_down && (loss || partitions || patterns) {
-            return Err("it assumes that messages are lost only at nodes that are down: remove \
+            return Err(UnsuitablePlans(
+                "it assumes that messages are lost only at nodes that are down: remove \
                         loss and partitions from SimulationConfig::fault_kinds"
-                .to_string());
+                    .to_string(),
+            ));
         }
         self.plans = plans.clone();
         Ok(self)

@@ -56,7 +56,7 @@ fn the_clients_of_a_strategy_count_too() {
     scenario.protocol.random_clients = Some(5);
     assert_eq!(scenario.validate(), Ok(()));
     scenario.protocol.random_clients = Some(6);
-    assert!(scenario.validate().unwrap_err().contains("at most 255 clients"));
+    assert!(scenario.validate().unwrap_err().to_string().contains("at most 255 clients"));
 }
 
 #[test]

@@ -5,6 +5,7 @@
 
 use std::io;
 
+use crate::explore::error::Fallback;
 use crate::explore::packed::key::Word;
 use crate::explore::packed::large::encoding::{take_value, value_part};
 use crate::explore::packed::large::miss_log::{log_misses, try_misses};
@@ -24,7 +25,7 @@ impl Core<'_> {
         visited: &mut Visited<W>,
         values: &mut Values<'_>,
         peers: &dyn Peers,
-    ) -> Result<Option<Result<(), String>>, Halt> {
+    ) -> Result<Option<Result<(), Fallback>>, Halt> {
         let mut scratch = BatchScratch::new(None, Some(peers));
         let fits = self.expand_batch(visited, values, visited.len(), &mut scratch)?;
         Ok(fits.then(|| self.commit_batch(visited, values, &mut scratch)))

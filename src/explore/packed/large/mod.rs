@@ -21,6 +21,7 @@ pub(super) mod window;
 
 use std::io;
 
+use crate::explore::error::{ExploreError, InvalidOptions};
 use crate::explore::findings::SearchEnd;
 use crate::explore::packed::found_states::{FoundStates, in_any_width};
 use crate::explore::packed::key::Word;
@@ -47,7 +48,7 @@ pub(crate) fn explore(
     limits: &Limits,
     reduce: bool,
     observer: &mut dyn Observer,
-) -> Result<Exploration, String> {
+) -> Result<Exploration, ExploreError> {
     scenario.validate()?;
     let obstacles = [
         (limits.reference, "the reference search (--reference) keeps whole states"),
@@ -61,17 +62,21 @@ pub(crate) fn explore(
     if let Some((_, reason)) = obstacles.iter().find(|(applies, _)| *applies) {
         return Err(unsupported_error(reason));
     }
-    let identity = Identity::new(scenario, limits, reduce)?;
+    let identity = Identity::new(scenario, limits, reduce).map_err(ExploreError::Checkpoint)?;
     if let Some(peers) = limits.peers.as_deref() {
-        identity.check_peers(peers)?;
+        identity.check_peers(peers).map_err(ExploreError::Peers)?;
         if peers.me() > 0 {
             return rounds::run_follower(scenario, limits, peers, observer);
         }
     }
     let claimed = limits.checkpoint.as_deref().map(|dir| identity.claim(dir)).transpose();
-    let explored = claimed.and_then(|_lock| {
+    let explored = claimed.map_err(ExploreError::Checkpoint).and_then(|_lock| {
         let mut explored = packed_search(scenario, limits, reduce, observer)?;
-        explored.searched.refused.take().map_or(Ok(explored), Err)
+        explored
+            .searched
+            .refused
+            .take()
+            .map_or(Ok(explored), |why| Err(ExploreError::Checkpoint(why)))
     });
     if let Some(peers) = limits.peers.as_deref() {
         rounds::broadcast_result(peers, &explored);
@@ -80,8 +85,9 @@ pub(crate) fn explore(
 }
 
 /// Returns the error for a search that supports neither checkpoints nor other workers.
-pub(super) fn unsupported_error(reason: &str) -> String {
-    format!("checkpoints and several machines need each state as one exact number, but {reason}")
+pub(super) fn unsupported_error(reason: &str) -> ExploreError {
+    let need = "checkpoints and several machines need each state as one exact number";
+    InvalidOptions(format!("{need}, but {reason}")).into()
 }
 
 impl Core<'_> {

@@ -11,6 +11,7 @@ use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
 
+use crate::explore::error::{Asymmetry, ExploreError, Fallback};
 use crate::explore::findings::{self, Search, SearchEnd};
 use crate::explore::packed::found_states::{FoundStates, in_any_width};
 use crate::explore::packed::large::block::StateBlock;
@@ -91,8 +92,11 @@ fn broadcast(peers: &dyn Peers, instruction: &Instruction, bytes: &[u8]) {
 }
 
 /// Sends the result of the exploration to the other workers.
-pub(super) fn broadcast_result(peers: &dyn Peers, explored: &Result<Exploration, String>) {
-    let end = explored.as_ref().map(|explored| explored.evidence.clone()).map_err(String::clone);
+pub(super) fn broadcast_result(peers: &dyn Peers, explored: &Result<Exploration, ExploreError>) {
+    let end = explored
+        .as_ref()
+        .map(|explored| explored.evidence.clone())
+        .map_err(ExploreError::to_string);
     broadcast(peers, &Instruction::End(end), &[]);
 }
 
@@ -102,18 +106,19 @@ pub(super) fn run_follower(
     limits: &Limits,
     peers: &dyn Peers,
     observer: &mut dyn Observer,
-) -> Result<Exploration, String> {
+) -> Result<Exploration, ExploreError> {
     let mut next = peers.receive(0).map(|message| take_value(&mut &message[..]));
     loop {
         next = match next {
             Ok(Instruction::Begin { full, interchangeable }) => {
                 let limits =
                     Limits { keep_obsolete: full, symmetries: interchangeable, ..limits.clone() };
-                let path = findings::path::<Packed<'_>>(scenario, &limits, observer)??;
-                let Packed { mut core, mut values, .. } = Packed::begin(scenario, &limits, &path)?;
+                let Packed { mut core, mut values, .. } = follow(scenario, &limits, observer)?;
                 core.serve(&mut values, peers, observer)
             }
-            Ok(Instruction::End(evidence)) => return evidence.map(Exploration::from_evidence),
+            Ok(Instruction::End(evidence)) => {
+                return evidence.map(Exploration::from_evidence).map_err(ExploreError::Peers);
+            }
             Ok(_) => unreachable!("a search has begun before anything else is asked"),
             Err(error) => {
                 return Ok(Exploration::from_evidence(Evidence {
@@ -124,6 +129,23 @@ pub(super) fn run_follower(
             }
         };
     }
+}
+
+/// Begins the search that the leader has begun, after the same waypoints.
+fn follow<'a>(
+    scenario: &'a AnyScenario,
+    limits: &'a Limits,
+    observer: &mut dyn Observer,
+) -> Result<Packed<'a>, ExploreError> {
+    let refused = |fallback| match fallback {
+        Fallback::Refused(error) => error,
+        Fallback::Asymmetry(_) | Fallback::Unsupported(_) => {
+            ExploreError::Peers(fallback.to_string())
+        }
+    };
+    let path = findings::path::<Packed<'_>>(scenario, limits, observer).map_err(refused)?;
+    let path = path.map_err(|missed| ExploreError::Peers(missed.to_string()))?;
+    Packed::begin(scenario, limits, &path).map_err(refused)
 }
 
 impl Core<'_> {
@@ -243,7 +265,7 @@ impl Core<'_> {
     /// Commits a worker's report. Returns the reason to stop if the worker cannot continue.
     fn commit_report(&mut self, mut bytes: &[u8]) -> Result<Option<String>, Halt> {
         let report: RoundReport = take_value(&mut bytes);
-        report.checked?;
+        report.checked.map_err(|why| Fallback::from(Asymmetry(why)))?;
         self.rebuild_traces(report.untraced)?;
         let before = self.len();
         for block in StateBlock::read_all(bytes) {
@@ -320,6 +342,7 @@ impl Core<'_> {
         let checked = self.with_repacking(values, Some(stored), &mut |core, states, values| {
             in_any_width!(states, visited => core.fill_window_in_lockstep(visited, values, peers))
         })?;
+        let checked = checked.map_err(|reason| reason.to_string());
         let known = owned.query_known(peers, &self.states, states.len())?;
         let untraced = self.take_untraced();
         let mut new = Vec::new();

@@ -5,6 +5,7 @@
 //! steps, so the state after a reply can do all that the state before it can. The search therefore
 //! **saturates** each successor with all its replies, instead of storing every subset of them.
 
+use crate::explore::error::Fallback;
 use crate::explore::packed::fill::NodeFiller;
 use crate::explore::packed::key::{Layout, Word};
 use crate::explore::packed::misses::{Miss, Misses};
@@ -39,13 +40,15 @@ impl Values<'_> {
     ///
     /// # Errors
     /// Fails if a list is too long.
-    pub(crate) fn join_replies(&mut self, tables: &mut Tables) -> Result<(), String> {
+    pub(crate) fn join_replies(&mut self, tables: &mut Tables) -> Result<(), Fallback> {
         for node in 0..self.nodes.len() {
             let me = NodeId::at(node);
             for list in tables.nodes[node].reply_posts.len()..self.nodes[node].replies.len() {
                 let replies = &self.nodes[node].replies[list as u32];
                 if replies.len() > MAX_REPLIES {
-                    return Err(format!("{me} answers more than {MAX_REPLIES} messages at once"));
+                    return Err(Fallback::unsupported(format!(
+                        "{me} answers more than {MAX_REPLIES} messages at once"
+                    )));
                 }
                 let mut sent = vec![Vec::new(); self.nodes.len()];
                 for &(post, own) in replies {

@@ -39,38 +39,30 @@ const MAX_STEPS: usize = 100;
 /// The most mirror images of one run. A run that has more is given up.
 const MAX_MIRRORS: usize = 256;
 
-/// Why nodes that were declared symmetric could not be treated as such.
-pub(super) enum Asymmetry {
-    /// Two of them behave differently. Holds the evidence.
-    Differs(String),
-    /// The proof failed, and nothing shows that they differ.
-    Unproved,
-}
+/// Returns evidence that two nodes behave differently: a run that has no mirror image under one of
+/// `swaps`.
+pub(super) fn find_difference(scenario: &AnyScenario, swaps: &[Renaming]) -> Option<String> {
+    let mut search = MirrorSearch {
+        scenario,
+        out: scenario.outbox(),
+        rng: stream(0, 0, Purpose::Run),
+        calls_left: MAX_CALLS,
+    };
+    let starts = search.starts()?;
 
-impl Asymmetry {
-    /// Looks for a run that has no mirror image under one of `swaps`.
-    pub(super) fn find(scenario: &AnyScenario, swaps: &[Renaming]) -> Asymmetry {
-        let mut search = MirrorSearch {
-            scenario,
-            out: scenario.outbox(),
-            rng: stream(0, 0, Purpose::Run),
-            calls_left: MAX_CALLS,
-        };
-        let Some(starts) = search.starts() else { return Asymmetry::Unproved };
-        let mut found = Asymmetry::Unproved;
-        let mut max_steps = MAX_STEPS;
-        for swap in swaps.iter().cycle() {
-            if search.consume_call().is_none() {
-                break;
-            }
-            if let Some((steps, evidence)) = search.random_run(&starts, &swap.nodes, max_steps) {
-                found = Asymmetry::Differs(evidence);
-                max_steps = steps - 1;
-                search.calls_left = search.calls_left.min(CALLS_TO_SHORTEN);
-            }
+    let mut found = None;
+    let mut max_steps = MAX_STEPS;
+    for swap in swaps.iter().cycle() {
+        if search.consume_call().is_none() {
+            break;
         }
-        found
+        if let Some((steps, evidence)) = search.random_run(&starts, &swap.nodes, max_steps) {
+            found = Some(evidence);
+            max_steps = steps - 1;
+            search.calls_left = search.calls_left.min(CALLS_TO_SHORTEN);
+        }
     }
+    found
 }
 
 /// What a step does, as far as that is visible without looking into values.

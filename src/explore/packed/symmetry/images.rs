@@ -9,6 +9,7 @@ use std::sync::OnceLock;
 use indexmap::IndexSet;
 use rustc_hash::FxBuildHasher;
 
+use crate::explore::error::Asymmetry;
 use crate::explore::packed::key::folded_multiply;
 use crate::explore::packed::misses::{Miss, Misses};
 use crate::explore::packed::node_values::NodeValues;
@@ -66,7 +67,7 @@ impl Values<'_> {
         tables: &mut Tables,
         lists: &[&Misses],
         threads: Threads,
-    ) -> Result<(), String> {
+    ) -> Result<(), Asymmetry> {
         let (Some(value_images), Some(slot_images)) = (&self.images, &mut tables.symmetry) else {
             return Ok(());
         };

@@ -18,6 +18,7 @@ pub(super) mod orbits;
 pub(super) mod proof;
 mod recovery_proof;
 
+use crate::explore::error::{Asymmetry, ExploreError, Fallback, InvalidOptions};
 use crate::explore::findings::explore_with_search;
 use crate::explore::interrupted::StopWhen;
 use crate::explore::packed::key::{Layout, Word};
@@ -25,7 +26,7 @@ use crate::explore::packed::level::Core;
 use crate::explore::packed::misses::Misses;
 use crate::explore::packed::reduced::Rules;
 use crate::explore::packed::search::Packed;
-use crate::explore::packed::symmetry::asymmetry::Asymmetry;
+use crate::explore::packed::symmetry::asymmetry::find_difference;
 use crate::explore::packed::symmetry::group::{Group, Renaming, swaps};
 use crate::explore::packed::values::Values;
 use crate::explore::threads::Threads;
@@ -60,7 +61,7 @@ fn search(
     limits: &Limits,
     rules: Rules,
     observer: &mut dyn Observer,
-) -> Result<Exploration, String> {
+) -> Result<Exploration, Fallback> {
     let explored = explore_with_search(scenario, limits, observer, &|path| {
         Packed::new(scenario, limits, rules, path)
     })?;
@@ -68,7 +69,10 @@ fn search(
     if (rules.any() || !limits.symmetries.is_empty())
         && let Some(found) = explored.found.iter().find(|found| !found.is_confirmed(scenario))
     {
-        return Err(format!("a replay did not confirm the violation of `{}`", found.invariant));
+        return Err(Fallback::unsupported(format!(
+            "a replay did not confirm the violation of `{}`",
+            found.invariant
+        )));
     }
     Ok(explored)
 }
@@ -79,7 +83,7 @@ pub(super) fn explore_detected_symmetry(
     limits: &Limits,
     rules: Rules,
     observer: &mut dyn Observer,
-) -> Result<Exploration, String> {
+) -> Result<Exploration, Fallback> {
     let unreduced = |observer: &mut dyn Observer| search(scenario, limits, rules, observer);
     let detect = |states| detect_symmetries(scenario, limits, rules, rules.scale(states));
     let threshold = limits.symmetry_from.unwrap_or(rules.scale(MIN_STATES));
@@ -112,7 +116,7 @@ pub(super) fn explore_detected_symmetry(
     let explored = unreduced(&mut StopWhen { observer, stops: &mut probe })?;
     let swaps = match detected {
         None => return Ok(explored),
-        Some(Err(reason)) => return Ok(without_symmetry(explored, &reason)),
+        Some(Err(Asymmetry(reason))) => return Ok(without_symmetry(explored, &reason)),
         Some(Ok(swaps)) => swaps,
     };
     let found = explore_with(scenario, limits, rules, observer, &swaps).or_else(|reason| {
@@ -122,7 +126,7 @@ pub(super) fn explore_detected_symmetry(
         }
     });
     match found {
-        Err(reason) => Ok(without_symmetry(unreduced(observer)?, &reason)),
+        Err(Asymmetry(reason)) => Ok(without_symmetry(unreduced(observer)?, &reason)),
         // Prefer the trace and the counts of the unreduced search, if it finds a violation within
         // the limits.
         Ok(found)
@@ -134,7 +138,7 @@ pub(super) fn explore_detected_symmetry(
             let rerun = unreduced(observer).ok().filter(|rerun| !rerun.found.is_empty());
             Ok(rerun.unwrap_or(found))
         }
-        found => found,
+        Ok(found) => Ok(found),
     }
 }
 
@@ -145,8 +149,10 @@ pub(super) fn explore_declared_symmetry(
     scenario: &AnyScenario,
     limits: &Limits,
     observer: &mut dyn Observer,
-) -> Result<Exploration, String> {
-    let named = scenario.nodes_named(&limits.symmetric)?;
+) -> Result<Exploration, Fallback> {
+    let named = scenario
+        .nodes_named(&limits.symmetric)
+        .map_err(|why| ExploreError::from(InvalidOptions(why)))?;
     let is_fixed = |renaming: &Renaming, node: NodeId| {
         usize::from(renaming.nodes[node.index()]) == node.index()
     };
@@ -166,19 +172,23 @@ pub(super) fn explore_declared_symmetry(
     if let Some(why) = why {
         return Ok(without_symmetry(search(scenario, limits, Rules::None, observer)?, why));
     }
-    explore_with(scenario, limits, Rules::None, observer, &exchanges).or_else(|reason| {
-        let explored = search(scenario, limits, Rules::None, observer)?;
-        let mut explored = without_symmetry(explored, &reason);
-        if explored.found.is_empty()
-            && let Asymmetry::Differs(evidence) = Asymmetry::find(scenario, &exchanges)
-        {
-            let reason =
-                format!("{}; the proof failed here: {reason}", scenario.with_node_names(&evidence));
-            let violation = Violation::new("interchangeable", reason);
-            explored.amend(|evidence| evidence.violation = Some(violation));
-        }
-        Ok(explored)
-    })
+    explore_with(scenario, limits, Rules::None, observer, &exchanges).or_else(
+        |Asymmetry(reason)| {
+            let explored = search(scenario, limits, Rules::None, observer)?;
+            let mut explored = without_symmetry(explored, &reason);
+            if explored.found.is_empty()
+                && let Some(evidence) = find_difference(scenario, &exchanges)
+            {
+                let reason = format!(
+                    "{}; the proof failed here: {reason}",
+                    scenario.with_node_names(&evidence)
+                );
+                let violation = Violation::new("interchangeable", reason);
+                explored.amend(|evidence| evidence.violation = Some(violation));
+            }
+            Ok(explored)
+        },
+    )
 }
 
 fn without_symmetry(mut explored: Exploration, reason: &str) -> Exploration {
@@ -224,7 +234,7 @@ fn detect_symmetries(
     limits: &Limits,
     rules: Rules,
     probe: usize,
-) -> Result<Vec<Renaming>, String> {
+) -> Result<Vec<Renaming>, Asymmetry> {
     let mut reason = match scenario.nodes {
         1 => "there is one node".to_string(),
         _ => "the scenario treats each node differently".to_string(),
@@ -243,10 +253,10 @@ fn detect_symmetries(
                 found = extended;
                 known = Some(larger);
             }
-            Err(error) => reason = error,
+            Err(Asymmetry(why)) => reason = why,
         }
     }
-    if found.is_empty() { Err(reason) } else { Ok(found) }
+    if found.is_empty() { Err(Asymmetry(reason)) } else { Ok(found) }
 }
 
 /// Explores a scenario, assuming that these exchanges are symmetries.
@@ -259,10 +269,11 @@ fn explore_with(
     rules: Rules,
     observer: &mut dyn Observer,
     swaps: &[Renaming],
-) -> Result<Exploration, String> {
+) -> Result<Exploration, Asymmetry> {
     let swaps = swaps.iter().map(|swap| [swap.nodes.clone(), swap.clients.clone()]).collect();
     let limits = Limits { symmetries: swaps, ..limits.clone() };
-    search(scenario, &limits, rules, observer).map_err(|reason| scenario.with_node_names(&reason))
+    search(scenario, &limits, rules, observer)
+        .map_err(|reason| Asymmetry(scenario.with_node_names(&reason.to_string())))
 }
 
 /// Returns the group that [`Limits::symmetries`] generates, unless it is trivial.
@@ -279,7 +290,7 @@ impl Core<'_> {
         layout: &Layout,
         values: &mut Values<'_>,
         key: W,
-    ) -> Result<u64, String> {
+    ) -> Result<u64, Fallback> {
         loop {
             let mut misses = Misses::default();
             match self.tables.orbit_size(layout, key, &mut misses) {

@@ -38,6 +38,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use crate::explore::error::Asymmetry;
 use crate::explore::packed::calls::Call;
 use crate::explore::packed::symmetry::canonical::CanonicalForms;
 use crate::explore::packed::symmetry::group::{Group, Renaming};
@@ -94,7 +95,7 @@ impl Values<'_> {
         tables: &mut Tables,
         group: Group,
         ids: &[u32],
-    ) -> Result<(), String> {
+    ) -> Result<(), Asymmetry> {
         let group = Arc::new(group);
         let nodes = self.nodes.len();
         let mut forms = CanonicalForms::new(Arc::clone(&group), nodes, tables.rules.any());
@@ -117,7 +118,7 @@ impl Values<'_> {
             let images: Vec<u32> = group.renamings().map(local).collect();
             if let Err(renaming_id) = value_images.locals.learn(&group, node, &images) {
                 let other = group.node(renaming_id, node);
-                return Err(format!("n{node} and n{other} start differently"));
+                return Err(Asymmetry(format!("n{node} and n{other} start differently")));
             }
             // Of the messages sent at startup, the n-th on a link corresponds to the n-th on the
             // renamed link.
@@ -144,7 +145,9 @@ impl Values<'_> {
                     value_images.envelopes.learn(&group, node, &images).is_ok()
                 });
                 if !consistent {
-                    return Err(format!("the initial messages to n{node} are not symmetric"));
+                    return Err(Asymmetry(format!(
+                        "the initial messages to n{node} are not symmetric"
+                    )));
                 }
             }
         }
@@ -171,13 +174,13 @@ impl Values<'_> {
         if (0..group.len() as u16).all(is_same) {
             Ok(())
         } else {
-            Err("the clients have already sent different requests".to_string())
+            Err(Asymmetry("the clients have already sent different requests".to_string()))
         }
     }
 
     /// Checks that the timers, clock, liveness and state constraint of a local state are the same
     /// under every renaming.
-    fn check_local_symmetric(&self, node_index: usize, local: u32) -> Result<(), String> {
+    fn check_local_symmetric(&self, node_index: usize, local: u32) -> Result<(), Asymmetry> {
         let one = self.nodes[node_index].local(local);
         let has_names = one.timers.iter().any(|(timer, _)| mentions_node(timer));
         for (to, local, renaming) in self.renamed(node_index, local) {
@@ -193,10 +196,10 @@ impl Values<'_> {
                 one.timers == other.timers
             };
             if (one.up, one.clock) != (other.up, other.clock) || !same_timers {
-                return Err(format!(
+                return Err(Asymmetry(format!(
                     "n{node_index} sets {:?}, and n{to} {:?}",
                     one.timers, other.timers
-                ));
+                )));
             }
             if one.state.cmp_order(&other.state).is_ne() {
                 return Err(describe_asymmetry("has this order of timers", node_index, to));
@@ -215,7 +218,7 @@ impl Values<'_> {
     }
 
     /// Checks that a message holds back the same timers under every renaming.
-    fn check_waits_symmetric(&self, node: usize, envelope: u32) -> Result<(), String> {
+    fn check_waits_symmetric(&self, node: usize, envelope: u32) -> Result<(), Asymmetry> {
         let ValueImages { group, envelopes, .. } = self.value_images();
         let awaits = |rule: usize, me: usize, to: usize, envelope: u32| {
             let Envelope { from, message } = self.nodes[to].envelope(envelope);
@@ -282,7 +285,7 @@ impl Values<'_> {
     }
 
     /// Learns the images of a handler's results from its cached calls under each renaming.
-    pub(crate) fn learn_from_calls(&mut self, calls: &[Call]) -> Result<(), String> {
+    pub(crate) fn learn_from_calls(&mut self, calls: &[Call]) -> Result<(), Asymmetry> {
         let group = Arc::clone(&self.value_images().group);
         let (node, local, cause) = calls[0];
         // By renaming: the node called, and the index of its first result.
@@ -325,7 +328,7 @@ impl Values<'_> {
         cause: u32,
         other: usize,
         difference: &str,
-    ) -> String {
+    ) -> Asymmetry {
         let step = self.step_for(NodeId::at(node), cause);
         let before = self.nodes[node].local(local);
         let subject = if other == node {
@@ -333,7 +336,7 @@ impl Values<'_> {
         } else {
             format!("n{other} does not behave like n{node}")
         };
-        format!("{subject} after `{step}` in {:?}: {difference}", before.state)
+        Asymmetry(format!("{subject} after `{step}` in {:?}: {difference}", before.state))
     }
 
     /// Learns images from one result under every renaming. The error has the renaming that
@@ -430,7 +433,7 @@ impl Values<'_> {
         &self,
         tables: &mut Tables,
         pairs: &[(u32, u32)],
-    ) -> Result<(), String> {
+    ) -> Result<(), Asymmetry> {
         let group = &self.value_images().group;
         let after = |pair: &(u32, u32)| tables.observations.get(pair.0, pair.1);
         let images: Vec<u32> =
@@ -440,10 +443,10 @@ impl Values<'_> {
         let learned = forms_of(tables).monitors.learn(group, 0, &images);
         match other.or(learned.err().map(usize::from)) {
             None => Ok(()),
-            Some(other) => Err(format!(
+            Some(other) => Err(Asymmetry(format!(
                 "the monitors are {:?}, but {:?} if nodes are exchanged",
                 self.monitors[images[0]], self.monitors[images[other]]
-            )),
+            ))),
         }
     }
 
@@ -452,7 +455,7 @@ impl Values<'_> {
         &mut self,
         tables: &mut Tables,
         usage: u32,
-    ) -> Result<(), String> {
+    ) -> Result<(), Asymmetry> {
         if forms_of(tables).usages.contains(0, usage) {
             return Ok(());
         }
@@ -471,7 +474,7 @@ impl Values<'_> {
             images.push(self.intern_usage(tables, image));
         }
         let learned = forms_of(tables).usages.learn(&group, 0, &images);
-        learned.map_err(|_| "the clients are not symmetric".to_string())
+        learned.map_err(|_| Asymmetry("the clients are not symmetric".to_string()))
     }
 
     /// Like [`can_skip_check`](Self::can_skip_check), for a local state and all its images.
@@ -488,7 +491,7 @@ impl Values<'_> {
         local: u32,
         input: u32,
         accepts: bool,
-    ) -> Result<(), String> {
+    ) -> Result<(), Asymmetry> {
         let Some(ValueImages { group, .. }) = &self.images else { return Ok(()) };
         for (to, local, renaming) in self.renamed(node_index, local) {
             let input = renamed_input(self.scenario, group.renaming(renaming), input);
@@ -508,7 +511,7 @@ impl Values<'_> {
         local: u32,
         envelope: u32,
         accepts: bool,
-    ) -> Result<(), String> {
+    ) -> Result<(), Asymmetry> {
         let Some(ValueImages { group, envelopes, .. }) = &self.images else { return Ok(()) };
         for (to, local, renaming) in self.renamed(node, local) {
             let envelope = envelopes.image(group, node, envelope, renaming);
@@ -524,7 +527,7 @@ impl Values<'_> {
     /// in every local state. Also marks the images as discarded, so that
     /// [`obsolete_messages`](crate::explore::packed::obsolete_messages) proves the claim at every
     /// node.
-    pub(crate) fn check_ignores_symmetric(&mut self) -> Result<(), String> {
+    pub(crate) fn check_ignores_symmetric(&mut self) -> Result<(), Asymmetry> {
         let Some(ValueImages { group, envelopes, .. }) = &self.images else { return Ok(()) };
         for node in 0..self.nodes.len() {
             for index in 0..self.nodes[node].discarded.len() as u32 {
@@ -577,7 +580,7 @@ impl Values<'_> {
         node: usize,
         goals: &[usize],
         (violated, reached): &(Vec<Violation>, Vec<usize>),
-    ) -> Result<(), String> {
+    ) -> Result<(), Asymmetry> {
         let Some(ValueImages { group, locals, .. }) = &self.images else { return Ok(()) };
         let slots = &ids[..self.nodes.len()];
         let own: Vec<u32> =
@@ -606,13 +609,15 @@ impl Values<'_> {
             let (one, other): (BTreeSet<String>, BTreeSet<String>) =
                 (names(violated), names(&others));
             if let Some(invariant) = one.symmetric_difference(&other).next() {
-                return Err(format!(
+                return Err(Asymmetry(format!(
                     "`{invariant}` is not symmetric: its result changes if nodes are exchanged"
-                ));
+                )));
             }
             if other_reached != *reached {
-                return Err("a goal is not symmetric: its result changes if nodes are exchanged"
-                    .to_string());
+                return Err(Asymmetry(
+                    "a goal is not symmetric: its result changes if nodes are exchanged"
+                        .to_string(),
+                ));
             }
         }
         Ok(())
@@ -655,13 +660,13 @@ impl Values<'_> {
         slots: &[u32],
         with_messages: bool,
         predicate: impl Fn(Option<&Renaming>, &AnyWorld) -> bool,
-    ) -> Result<bool, String> {
+    ) -> Result<bool, Asymmetry> {
         let original = predicate(None, world);
         let Some(ValueImages { group, .. }) = &self.images else { return Ok(original) };
         for renaming in 1..group.len() as u16 {
             let other = self.renamed_world(slots, renaming, with_messages);
             if predicate(Some(group.renaming(renaming)), &other) != original {
-                return Err(format!("{name} depends on the names of nodes"));
+                return Err(Asymmetry(format!("{name} depends on the names of nodes")));
             }
         }
         Ok(original)
@@ -765,12 +770,11 @@ pub(crate) fn renamed_input(scenario: &AnyScenario, renaming: &Renaming, input: 
     first(renaming.clients[script].into()) + input - first(script)
 }
 
-/// Describes something that only one of two nodes does, or that one node does only until others are
-/// renamed.
-pub(super) fn describe_asymmetry(behaviour: &str, one: usize, other: usize) -> String {
-    if one == other {
+/// Returns the error for a `behaviour` that only one of two corresponding nodes has.
+pub(super) fn describe_asymmetry(behaviour: &str, one: usize, other: usize) -> Asymmetry {
+    Asymmetry(if one == other {
         format!("n{one} {behaviour}, but not if other nodes are exchanged")
     } else {
         format!("of n{one} and n{other} only one {behaviour}")
-    }
+    })
 }

@@ -7,6 +7,7 @@
 
 use std::sync::Arc;
 
+use crate::explore::error::Asymmetry;
 use crate::explore::packed::interned::Interned;
 use crate::explore::packed::symmetry::group::Group;
 use crate::explore::packed::symmetry::orbits::Orbits;
@@ -48,7 +49,7 @@ impl Values<'_> {
         &self,
         tables: &Tables,
         recovery: &mut Recovery<'_>,
-    ) -> Result<(), String> {
+    ) -> Result<(), Asymmetry> {
         let Some(value_images) = &self.images else { return Ok(()) };
         let group = &*value_images.group;
         let nodes = Orbits::global();
@@ -106,7 +107,9 @@ impl Values<'_> {
                 renamed.clear();
                 renamed.extend((0..tuple.len()).map(|to| image(renaming, to)));
                 if renamed != tuple && recovery.status(&renamed) != status {
-                    return Err("the recovery invariant depends on the names of nodes".to_string());
+                    return Err(Asymmetry(
+                        "the recovery invariant depends on the names of nodes".to_string(),
+                    ));
                 }
             }
         }
@@ -114,7 +117,7 @@ impl Values<'_> {
     }
 
     /// Copies the images of local states and messages from the main search.
-    fn copy_images(&self, proof: &mut RecoveryImages<'_, '_>) -> Result<(), String> {
+    fn copy_images(&self, proof: &mut RecoveryImages<'_, '_>) -> Result<(), Asymmetry> {
         let value_images = self.images.as_ref().expect("symmetry reduction is in use");
         let group = &*value_images.group;
         for (index, node_data) in self.nodes.iter().enumerate() {
@@ -165,34 +168,35 @@ impl RecoveryImages<'_, '_> {
     }
 
     /// Records the images of a local state, or checks them if they are known.
-    fn learn_nodes(&mut self, images: &[u32]) -> Result<(), String> {
+    fn learn_nodes(&mut self, images: &[u32]) -> Result<(), Asymmetry> {
         let signature = |id: u32| {
             let (_, node) = self.parts.node_of(id);
             (node.up, &node.timers)
         };
         if images.iter().any(|id| signature(*id) != signature(images[0])) {
-            return Err("nodes set different timers after faults stop".to_string());
+            return Err(Asymmetry("nodes set different timers after faults stop".to_string()));
         }
         let learned = self.nodes.learn(self.group, 0, images);
-        learned.map_err(|_| "nodes reach different states after faults stop".to_string())
+        learned.map_err(|_| Asymmetry("nodes reach different states after faults stop".to_string()))
     }
 
     /// Records the images of a message, or checks them if they are known.
-    fn learn_envelopes(&mut self, images: &[u32]) -> Result<(), String> {
+    fn learn_envelopes(&mut self, images: &[u32]) -> Result<(), Asymmetry> {
         let learned = self.envelopes.learn(self.group, 0, images);
-        learned.map_err(|_| "nodes send different messages after faults stop".to_string())
+        learned
+            .map_err(|_| Asymmetry("nodes send different messages after faults stop".to_string()))
     }
 
     /// Records the images of a set of open obligations, or checks them if they are known.
-    fn learn_obligations(&mut self, images: &[u32]) -> Result<(), String> {
+    fn learn_obligations(&mut self, images: &[u32]) -> Result<(), Asymmetry> {
         let status = |set: u32| self.parts.responses.status(set);
         let agrees = images.iter().all(|set| status(*set) == status(images[0]))
             && self.obligations.learn(self.group, 0, images).is_ok();
-        if agrees { Ok(()) } else { Err(ASYMMETRIC_RESPONSES.to_string()) }
+        if agrees { Ok(()) } else { Err(Asymmetry(ASYMMETRIC_RESPONSES.to_string())) }
     }
 
     /// Applies a response under every renaming, and learns the images of what stays open.
-    fn respond(&mut self, set: u32, response: u32) -> Result<(), String> {
+    fn respond(&mut self, set: u32, response: u32) -> Result<(), Asymmetry> {
         let images = self.map_renamings(|proof, renaming| {
             let set = proof.obligations.image(proof.group, 0, set, renaming);
             let response = proof.responses.image(proof.group, 0, response, renaming);
@@ -203,7 +207,7 @@ impl RecoveryImages<'_, '_> {
 
     /// Repeats every computation under every renaming. This takes several passes, because some need
     /// images that others provide.
-    fn check_queries(&mut self) -> Result<(), String> {
+    fn check_queries(&mut self) -> Result<(), Asymmetry> {
         let calls = self.parts.calls().into_iter();
         let calls = calls.map(|(node, action)| RecoveryQuery::Handler(node, action));
         let changes = self.parts.terms.changes().into_iter();
@@ -246,9 +250,9 @@ impl RecoveryImages<'_, '_> {
                 }
             }
             if deferred.len() == count {
-                return Err(
-                    "the symmetry of some steps after faults stop could not be derived".to_string()
-                );
+                return Err(Asymmetry(
+                    "the symmetry of some steps after faults stop could not be derived".to_string(),
+                ));
             }
             pending = deferred;
         }
@@ -257,7 +261,9 @@ impl RecoveryImages<'_, '_> {
                 proof.parts.defers(proof.node(node, renaming), proof.envelope(envelope, renaming))
             };
             if self.map_renamings(defers).contains(&false) {
-                return Err("only one node defers a message after faults stop".to_string());
+                return Err(Asymmetry(
+                    "only one node defers a message after faults stop".to_string(),
+                ));
             }
         }
         for (node, envelope) in self.parts.flushed() {
@@ -266,23 +272,29 @@ impl RecoveryImages<'_, '_> {
                 proof.parts.is_flushed(node, proof.envelope(envelope, renaming))
             };
             if self.map_renamings(ignores).contains(&false) {
-                return Err("only one node ignores a message after faults stop".to_string());
+                return Err(Asymmetry(
+                    "only one node ignores a message after faults stop".to_string(),
+                ));
             }
         }
         if self.parts.terms.merged_wrongly() {
-            return Err("only one node depends on the absolute values of terms".to_string());
+            return Err(Asymmetry(
+                "only one node depends on the absolute values of terms".to_string(),
+            ));
         }
         Ok(())
     }
 
     /// Calls a handler under every renaming, and learns the images of its results.
-    fn call(&mut self, node: u32, action: RecoveryAction) -> Result<(), String> {
+    fn call(&mut self, node: u32, action: RecoveryAction) -> Result<(), Asymmetry> {
         let mut results: Vec<Arc<[RecoveryOutcome]>> = Vec::new();
         for renaming in 0..self.group.len() as u16 {
             let node = self.node(node, renaming);
             let action = action.with_message(|envelope| self.envelope(envelope, renaming));
             if action.message().is_some_and(|envelope| self.parts.defers(node, envelope)) {
-                return Err("only one node defers a message after faults stop".to_string());
+                return Err(Asymmetry(
+                    "only one node defers a message after faults stop".to_string(),
+                ));
             }
             results.push(self.parts.outcomes(node, action));
         }
@@ -295,7 +307,7 @@ impl RecoveryImages<'_, '_> {
                     && one.messages.len() == other.messages.len()
             };
             if other.len() != first.len() || !first.iter().zip(&**other).all(corresponds) {
-                return Err("nodes behave differently after faults stop".to_string());
+                return Err(Asymmetry("nodes behave differently after faults stop".to_string()));
             }
         }
         for (nth, outcome) in first.iter().enumerate() {
@@ -304,7 +316,9 @@ impl RecoveryImages<'_, '_> {
             let responses: Option<Vec<u32>> =
                 results.iter().map(|result| result[nth].response).collect();
             if let Some(images) = responses {
-                self.responses.learn(self.group, 0, &images).map_err(|_| ASYMMETRIC_RESPONSES)?;
+                self.responses
+                    .learn(self.group, 0, &images)
+                    .map_err(|_| Asymmetry(ASYMMETRIC_RESPONSES.to_string()))?;
             }
             // The n-th message to a receiver corresponds to the n-th message to the renamed
             // receiver.
@@ -318,9 +332,9 @@ impl RecoveryImages<'_, '_> {
                     envelopes.filter(|envelope| proof.parts.receiver(*envelope) == to).nth(before)
                 });
                 let sent: Option<Vec<u32>> = sent.into_iter().collect();
-                self.learn_envelopes(
-                    &sent.ok_or("nodes send to different receivers after faults stop")?,
-                )?;
+                self.learn_envelopes(&sent.ok_or_else(|| {
+                    Asymmetry("nodes send to different receivers after faults stop".into())
+                })?)?;
             }
         }
         Ok(())

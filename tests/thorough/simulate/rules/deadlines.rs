@@ -271,9 +271,16 @@ fn a_repair_may_count_for_longer_than_the_saved_run_has_waited() {
 fn a_deadline_needs_a_progress_goal_and_a_length() {
     let valid = || scenario(1_000, 3, None, Bug::None);
     let goal = Goal::event("other", "It happens.", |_| true).within(1.s());
-    assert!(valid().goal(goal).validate().unwrap_err().contains("is not the progress goal"));
     assert!(
-        valid().simulation(served_within(0.s())).validate().unwrap_err().contains("Goal::within")
+        valid().goal(goal).validate().unwrap_err().to_string().contains("is not the progress goal")
+    );
+    assert!(
+        valid()
+            .simulation(served_within(0.s()))
+            .validate()
+            .unwrap_err()
+            .to_string()
+            .contains("Goal::within")
     );
 }
 
