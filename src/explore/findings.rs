@@ -1,33 +1,24 @@
-//! What all searches share: their findings and counters, the waypoint driver, and the evidence for
-//! the verdict.
+//! What all searches share: their findings and counters, and the waypoint driver.
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::explore::conclusion::conclude;
 use crate::explore::coverage::Coverage;
 use crate::explore::error::ReachError;
 use crate::explore::known::KnownFilter;
 use crate::explore::liveness::LivenessFindings;
-use crate::explore::order::minimize_switches;
 use crate::explore::recovery::{RecoveryResults, check_recovery};
-use crate::explore::transition_search::why_not_used;
-use crate::explore::{Exploration, Found, Limits, SearchStats};
+use crate::explore::{Exploration, Limits, SearchStats};
 use crate::observer::{Observer, Progress};
-use crate::protocol::Protocol;
 use crate::protocol::adapters::usage::AdapterUse;
 use crate::recovery::interned::InternedParts;
 use crate::recovery::{OriginVisitor, Recovery};
-use crate::scenario::facts::{Facts, Note, StopReason};
-use crate::scenario::verdict::{Evidence, Omission};
-use crate::scenario::{Bound, DETERMINISTIC, InvalidScenario, Scope, Violation};
-use crate::system::convergence::{ConvergenceCheck, receivers};
-use crate::system::starts::{check_start_count, initial_step_count};
-use crate::system::untested::{
-    caveats, key_caveats, missed_by_livelock, qualify, returns_to_quiescence, untested,
-};
-use crate::system::untyped::{AnyInvariant, AnyScenario, AnyStep};
-use crate::system::{CheckedBy, Observations, SearchState, Unaccepted, replay};
+use crate::scenario::facts::{Note, StopReason};
+use crate::scenario::{Bound, InvalidScenario, Violation};
+use crate::system::starts::check_start_count;
+use crate::system::untyped::{AnyScenario, AnyStep};
+use crate::system::{Observations, SearchState, Unaccepted, replay};
 use crate::util::errors::Stopped;
-use crate::util::words::{pluralize, to_strings};
 
 /// A breadth-first search of one scenario.
 pub(super) trait Search<'a>: Sized {
@@ -172,7 +163,7 @@ pub(super) struct Findings<S> {
     pub(super) untested: Vec<String>,
     /// The notes that matter only if nothing is found.
     pub(super) pass_notes: Vec<Note>,
-    known: Option<Box<KnownFilter>>,
+    pub(super) known: Option<Box<KnownFilter>>,
 }
 
 impl<S> Findings<S> {
@@ -336,44 +327,12 @@ impl<S> Findings<S> {
     }
 
     /// Returns the number of states at each depth.
-    fn per_level(&self, states: usize) -> Vec<usize> {
+    pub(super) fn per_level(&self, states: usize) -> Vec<usize> {
         if !self.unreduced.is_empty() {
             return self.unreduced.clone();
         }
         let ends = self.levels[1..].iter().copied().chain([states]);
         self.levels.iter().zip(ends).map(|(first, end)| end - first).collect()
-    }
-}
-
-impl Findings<AnyStep> {
-    /// Replaces a violation of `deterministic` whose cause is the view of a document.
-    fn reclassify_two_views(&mut self, scenario: &AnyScenario, path: &[AnyStep]) {
-        let is_impurity = |(found, _): &(Violation, _)| found.invariant == DETERMINISTIC;
-        let Some(index) = self.found.iter().position(is_impurity) else { return };
-        let trace = [path, &self.found[index].1].concat();
-        let Some((violation, steps)) = replay::find_two_views(scenario, &trace) else { return };
-
-        if self.is_new(&violation) {
-            self.found[index].0 = violation;
-            self.found[index].1.truncate(steps.saturating_sub(path.len()));
-        } else if !self.sets_aside(&violation) {
-            self.found.remove(index);
-        }
-    }
-
-    /// Reorders each counterexample to switch between nodes as rarely as possible. The steps in
-    /// `path` keep their order.
-    fn reorder_traces(&mut self, scenario: &AnyScenario, path: &[AnyStep]) {
-        for (violation, trace) in &mut self.found {
-            let full_trace = [path, trace].concat();
-            let fixed = path.len().max(initial_step_count(&full_trace));
-            if let Some((order, reason)) =
-                minimize_switches(scenario, &full_trace, fixed, violation)
-            {
-                *violation = reason;
-                *trace = order[path.len()..].to_vec();
-            }
-        }
     }
 }
 
@@ -400,24 +359,16 @@ pub(super) fn explore_with_search<'a, S: Search<'a>>(
     observer: &mut dyn Observer,
     begin: &Begin<'_, S, S::Error>,
 ) -> Result<Exploration, S::Error> {
-    let WaypointProgress { path, waypoints, missed } =
-        visit_waypoints::<S>(scenario, limits, observer)?;
+    let WaypointProgress { approach, missed } = visit_waypoints::<S>(scenario, limits, observer)?;
     if let Some((search, ended)) = missed {
         let recovered = RecoveryResults::default();
-        return Ok(report(
-            scenario,
-            limits,
-            search,
-            recovered,
-            &ended,
-            (path, waypoints),
-            observer,
-        ));
+        return Ok(conclude(scenario, limits, search, recovered, &ended, approach, observer));
     }
-    let mut search = begin(&path)?;
+
+    let mut search = begin(&approach.path)?;
     let ended = search.run(observer, None)?;
-    let recovered = check_recovery(scenario, limits, &search, &path, &ended, observer)?;
-    Ok(report(scenario, limits, search, recovered, &ended, (path, waypoints), observer))
+    let recovered = check_recovery(scenario, limits, &search, &approach.path, &ended, observer)?;
+    Ok(conclude(scenario, limits, search, recovered, &ended, approach, observer))
 }
 
 /// Returns a shortest path through a scenario's waypoints, including its prefix. The inner error
@@ -430,32 +381,25 @@ pub(super) fn path<'a, S: Search<'a>>(
     limits: &'a Limits,
     observer: &mut dyn Observer,
 ) -> Result<Result<Vec<AnyStep>, ReachError>, S::Error> {
-    let progress = visit_waypoints::<S>(scenario, limits, observer)?;
-    Ok(match progress.missed {
-        None => Ok(progress.path),
-        Some((search, ended)) => {
-            let recovered = RecoveryResults::default();
-            let path = progress.path;
-            let report = report(
-                scenario,
-                limits,
-                search,
-                recovered,
-                &ended,
-                (path, progress.waypoints),
-                observer,
-            );
-            Err(ReachError::NotReached(report.verdict.to_string()))
-        }
-    })
+    let WaypointProgress { approach, missed } = visit_waypoints::<S>(scenario, limits, observer)?;
+    let Some((search, ended)) = missed else { return Ok(Ok(approach.path)) };
+
+    let recovered = RecoveryResults::default();
+    let explored = conclude(scenario, limits, search, recovered, &ended, approach, observer);
+    Ok(Err(ReachError::NotReached(explored.verdict.to_string())))
+}
+
+/// How the state in which a search begins was reached.
+pub(super) struct Approach {
+    /// The steps from the initial state.
+    pub(super) path: Vec<AnyStep>,
+    /// The waypoints reached, each with its distance from the previous one.
+    pub(super) waypoints: Vec<(&'static str, usize)>,
 }
 
 /// The progress of a search through waypoints.
 struct WaypointProgress<S> {
-    /// The steps from the initial state.
-    path: Vec<AnyStep>,
-    /// The waypoints reached, each with its distance from the previous one.
-    waypoints: Vec<(&'static str, usize)>,
+    approach: Approach,
     /// The search that missed the next waypoint, and how it ended.
     missed: Option<(S, SearchEnd)>,
 }
@@ -470,6 +414,7 @@ fn visit_waypoints<'a, S: Search<'a>>(
         check_start_count(scenario)?;
     }
     scenario.validate()?;
+
     let mut path = replay::prefix(scenario)?;
     let mut waypoints = Vec::new();
     for (number, waypoint) in scenario.waypoints.iter().enumerate() {
@@ -484,260 +429,10 @@ fn visit_waypoints<'a, S: Search<'a>>(
             SearchEnd::Exhausted => SearchEnd::Missed(waypoint.sentence),
             ended => ended,
         };
-        return Ok(WaypointProgress { path, waypoints, missed: Some((search, ended)) });
+        return Ok(WaypointProgress {
+            approach: Approach { path, waypoints },
+            missed: Some((search, ended)),
+        });
     }
-    Ok(WaypointProgress { path, waypoints, missed: None })
-}
-
-fn report<'a, S: Search<'a>>(
-    scenario: &AnyScenario,
-    limits: &Limits,
-    search: S,
-    mut recovered: RecoveryResults,
-    ended: &SearchEnd,
-    (path, waypoints): (Vec<AnyStep>, Vec<(&'static str, usize)>),
-    observer: &dyn Observer,
-) -> Exploration {
-    let states = search.states();
-    // A caller who limits the number of states expects the search to be cut off.
-    let unexpected = matches!(ended, SearchEnd::Stopped(..))
-        && limits.states.is_none()
-        && observer.wants_growth_hint();
-    let unaccepted = if matches!(ended, SearchEnd::Exhausted) {
-        search.unaccepted()
-    } else {
-        Unaccepted::default()
-    };
-    let (mut findings, stats) = search.finish(limits.coverage || unexpected);
-    for (undecided, _) in findings.found.extract_if(.., |(it, _)| it.is_undecided()) {
-        if limits.only.as_ref().is_none_or(|only| *only == undecided.invariant) {
-            let Violation { invariant, reason: why, .. } = undecided;
-            recovered.summaries.retain(|(name, _)| *name != invariant);
-            recovered.unknown.push(Omission::Recovery { invariant, why });
-        }
-    }
-    findings.found.extend(recovered.found);
-    findings.unchanged_monitors.extend(recovered.never_opened);
-    // The state of a process is its whole history, which nothing merges or constrains.
-    let is_program = scenario.runtime_kind().is_programs();
-    let growth = findings.coverage.as_ref().filter(|_| unexpected && !is_program);
-    let is_system = scenario.protocol.as_transitions().is_some();
-    let growth_hint = growth.and_then(|coverage| coverage.growth_hint(true, is_system));
-    let mut facts = Facts {
-        recovery: recovered.summaries,
-        known: findings.known.iter().flat_map(|known| known.met()).chain(recovered.known).collect(),
-        stop: recovered.stop,
-        stopped_recovery: recovered.stopped,
-        needs_order: recovered.needs_order,
-        undecided_runs: recovered.undecided,
-        growth_hint: growth.and_then(|coverage| coverage.growth_hint(false, is_system)),
-        ..stats.facts.clone()
-    };
-    findings.coverage = findings.coverage.filter(|_| limits.coverage);
-    let mut completed = None;
-    if let SearchEnd::Stopped(reason, current) = ended {
-        facts.stop = Some(reason.clone());
-        completed = Some(findings.depth_of(*current));
-    }
-    if limits.only.as_deref() != Some(DETERMINISTIC) {
-        findings.reclassify_two_views(scenario, &path);
-    }
-    let judged = &scenario.observing_order();
-    findings.reorder_traces(judged, &path);
-    facts.caveats.extend(stats.fingerprint.map(|bits| Note::Fingerprints { states, bits }));
-    let odds = facts.caveats.first().map(|odds| format!("; {odds}"));
-    let state_count = format!("{}{}", pluralize(states, "state"), stats.symmetry.describe());
-    let odds = odds.as_deref().unwrap_or_default();
-    let mut evidence = evidence(scenario, limits, &findings, ended, &state_count, odds);
-    if let (Some(Omission::Stopped(reason)), Some(growth_hint)) =
-        (evidence.omitted.first_mut(), growth_hint)
-    {
-        reason.push_str("; ");
-        reason.push_str(&growth_hint);
-    }
-    evidence.omitted.extend(recovered.unknown.iter().cloned());
-    evidence.omitted.extend(scenario.missing_schedules(true));
-    facts.recovery.retain(|(name, _)| {
-        findings.found.iter().all(|(violation, _)| violation.invariant != *name)
-    });
-    let recovery: Vec<String> =
-        facts.recovery.iter().map(|(name, bound)| format!("`{name}` {bound}")).collect();
-    if !recovery.is_empty() {
-        evidence.covered =
-            format!("{}; after faults stop: {}", evidence.covered, recovery.join("; "));
-    }
-    // A search that ended early might have tested these later.
-    if matches!(ended, SearchEnd::Exhausted) && findings.found.is_empty() {
-        facts.caveats.extend(findings.liveness.covered.take().map(Note::Other));
-        facts.caveats.extend(caveats(scenario, CheckedBy::Exploration));
-        if let Some(missed) = missed_by_livelock(scenario, CheckedBy::Exploration)
-            && !findings.became_quiescent
-            && (1..states as u64).contains(&findings.quiescent)
-            && !returns_to_quiescence(scenario, &path)
-        {
-            evidence.unreached.push(missed);
-        }
-        facts.notes = untested(scenario, &findings.unchanged_monitors, findings.became_quiescent);
-        facts.notes.extend(findings.untested.drain(..).map(Note::Other));
-        facts.notes.extend(unaccepted.notes(scenario));
-        let only = limits.only.as_deref();
-        evidence.unreached.extend(unaccepted.unreached(scenario, only));
-        evidence
-            .omitted
-            .extend(scenario.impossible_loss(only).filter(|_| scenario.faults.drops == 0));
-        let down = if scenario.faults.wipes == 0 { replay::down_after(&path) } else { Vec::new() };
-        evidence.omitted.extend(scenario.impossible_cuts(only, &down));
-        facts.notes.extend(recovered.notes.iter().map(|note| Note::Other(note.to_string())));
-        facts.notes.extend(recovered.has_longer_runs.then_some(Note::SlowerRecovery));
-        facts.notes.extend(recovered.drifting.iter().map(|name| Note::ReliesOnDelays(name)));
-    }
-    facts.has_samples |= findings.has_sampled && scenario.runtime_kind().is_model();
-    if findings.has_sampled
-        && findings.found.is_empty()
-        && scenario.protocol.leaves_out().is_none()
-        && let note = Note::Other(one_sample(scenario).to_string())
-        && !facts.notes.contains(&note)
-    {
-        facts.notes.push(note);
-    }
-    let untested = to_strings(&facts.notes);
-    if findings.found.is_empty() {
-        facts.notes.append(&mut findings.pass_notes);
-    }
-    let begun_at = path.len();
-    let with_prefix = |(failure, trace): (Violation, Vec<AnyStep>)| {
-        Found::of(&failure, path.iter().cloned().chain(trace).collect())
-    };
-    let levels = findings.per_level(states);
-    let found: Vec<Found> = findings.found.into_iter().map(with_prefix).collect();
-    let mut marks = findings.marks;
-    for line in found.iter().flat_map(|found| continuation_marks(judged, found)) {
-        *marks.entry(line).or_default() += 1;
-    }
-    Exploration {
-        verdict: evidence.verdict(),
-        evidence,
-        completed,
-        exhausted: matches!(ended, SearchEnd::Exhausted) && recovered.unknown.is_empty(),
-        states,
-        transitions: findings.transitions,
-        levels,
-        cut: findings.cut,
-        goals: findings.goals,
-        marks,
-        quiet: findings.quiescent,
-        recovers: recovered.within,
-        recovery,
-        untested,
-        found,
-        waypoints,
-        begun_at,
-        searched: SearchStats { facts, ..stats },
-        coverage: findings.coverage.map(|coverage| Coverage { begun_at, ..coverage }),
-    }
-}
-
-/// Returns the marks that are hit in the continuation of a `converges` or `recovers` violation. The
-/// continuation comes after the trace, so the search did not count its steps.
-fn continuation_marks(scenario: &AnyScenario, found: &Found) -> Vec<&'static str> {
-    let named = |invariant: &&AnyInvariant| invariant.name == found.invariant;
-    let invariant = scenario.invariants.iter().find(named);
-    if let Some(check) = invariant.and_then(ConvergenceCheck::of) {
-        let world = SearchState::after_trace(scenario, &found.trace).0.world;
-        let failure = check.failure(scenario, &world.nodes, receivers(&world));
-        return failure
-            .map_or(Vec::new(), |it| check.record((&it.case, &it), &world.nodes, 0).marks);
-    }
-    match invariant.map(|invariant| &invariant.scope) {
-        Some(Scope::Recovers(..) | Scope::History(_)) => {
-            let (mut state, _) = SearchState::after_trace(scenario, &found.trace);
-            let lost = state.recovery_violation(scenario, Some(&found.invariant));
-            let steps = lost.into_iter().flat_map(|(_, lost)| lost.steps);
-            let mut out = scenario.outbox();
-            steps.flat_map(|step| state.take(scenario, &step, &mut out).marks).collect()
-        }
-        _ => Vec::new(),
-    }
-}
-
-fn evidence(
-    scenario: &AnyScenario,
-    limits: &Limits,
-    findings: &Findings<AnyStep>,
-    ended: &SearchEnd,
-    states: &str,
-    odds: &str,
-) -> Evidence {
-    let target = findings.found.iter().find(|(violation, _)| {
-        limits.only.as_ref().is_none_or(|only| violation.invariant == *only)
-    });
-    let violation = target.or(findings.found.first()).map(|(failure, _)| failure.clone());
-    let depth = findings.levels.len().saturating_sub(1);
-    let transitions = pluralize(findings.transitions, "transition");
-    let size = format!("{states}, {transitions}, depth {depth}");
-    let mut evidence =
-        Evidence { violation, covered: format!("{size}{odds}"), ..Evidence::default() };
-    match ended {
-        SearchEnd::Stopped(reason, current) => {
-            let depth = pluralize(findings.depth_of(*current), "step");
-            evidence.covered = format!("{size}: every schedule of up to {depth}{odds}");
-            evidence
-                .covered
-                .extend(key_caveats(scenario).iter().map(|caveat| format!("; {caveat}")));
-            evidence.omitted.push(Omission::Stopped(reason.to_string()));
-        }
-        SearchEnd::Missed(description) => {
-            evidence.unreached.push(format!("the waypoint: {description}"))
-        }
-        SearchEnd::Found if findings.found.is_empty() => {
-            let reason = "the search ended at an undecided state".to_string();
-            evidence.omitted.push(Omission::Stopped(reason));
-        }
-        SearchEnd::Found | SearchEnd::Waypoint(_) => {
-            let reason = "the search ended at what it was looking for".to_string();
-            evidence.omitted.push(Omission::Stopped(reason));
-        }
-        SearchEnd::Exhausted if !scenario.waypoints.is_empty() => {
-            evidence.omitted.push(Omission::Waypoints);
-        }
-        SearchEnd::Exhausted => {
-            evidence.unreached = missing(scenario, findings);
-            if evidence.unreached.is_empty()
-                && findings.transitions == 0
-                && scenario.goals.is_empty()
-            {
-                let nothing = "anything at all: no step is possible in the first state";
-                evidence.unreached.push(nothing.to_string());
-            }
-            let within = match odds {
-                "" => "exhaustively within these bounds",
-                _ => "within these bounds, unless fingerprints collided",
-            };
-            let after = match scenario.prefix {
-                None => "",
-                Some(_) => " after the named prefix and waypoints",
-            };
-            evidence.covered = format!("{within}{after}: {size}{odds}");
-            let requested = scenario.temporal_names(limits.only.as_deref());
-            findings.liveness.add_to(&mut evidence, &requested, &why_not_used(scenario, limits));
-        }
-    }
-    if matches!(ended, SearchEnd::Exhausted) {
-        qualify(scenario, CheckedBy::Exploration, &findings.unchanged_monitors, &mut evidence);
-    }
-    if let Some(last) = evidence.unreached.last_mut() {
-        // A state that fingerprints missed may be the one that reaches it.
-        last.push_str(odds);
-    }
-    evidence
-}
-
-/// Returns what the search should have reached but did not.
-fn missing(scenario: &AnyScenario, findings: &Findings<AnyStep>) -> Vec<String> {
-    let goals = findings.goals.iter().filter(|(_, depth)| depth.is_none());
-    let mut missing: Vec<String> = goals.map(|(name, _)| (*name).to_string()).collect();
-    if let (Some(name), 0) = (scenario.quiescent_invariant(), findings.quiescent) {
-        missing.push(format!("a quiescent state, where `{name}` is checked"));
-    }
-    missing
+    Ok(WaypointProgress { approach: Approach { path, waypoints }, missed: None })
 }

@@ -15,6 +15,7 @@
 //!
 #![doc = include_str!("details.md")]
 
+mod conclusion;
 pub mod coverage;
 mod distinct;
 mod error;

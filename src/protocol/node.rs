@@ -143,43 +143,18 @@ impl<P: Protocol> Node<P> {
                 self.receive(protocol, me, (from, message), out);
             }
             Occurrence::Timeout(timer) => self.fire_timer(protocol, me, timer, out),
-            Occurrence::Input(input) => self.with_outbox(me, out, |node, out| {
-                let call = Call::begin(protocol, (me, me), Cause::Input, &input);
-                in_user_code(|| protocol.on_input(&mut node.state, input, out));
-                call.end(&node.state);
-            }),
+            Occurrence::Input(input) => self.take_input(protocol, me, input, out),
             Occurrence::Tick => self.with_outbox(me, out, |node, _| {
                 let clock = node.clock.as_mut().expect("only nodes with a clock tick");
                 *clock += 1;
             }),
-            Occurrence::Crash => self.with_outbox(me, out, |node, out| {
-                if protocol.runtime().handles_crashes() {
-                    in_user_code(|| protocol.runtime().on_crash(&mut node.state, out));
-                    out.timers.clear();
-                }
-                node.up = false;
-                node.timers.clear();
-            }),
+
+            Occurrence::Crash => self.crash(protocol, me, out),
             Occurrence::Restart if out.knockout == Some(Knockout::State(me)) => {
-                self.handle(protocol, me, Occurrence::Wiped, out);
+                self.restart_wiped(protocol, me, out);
             }
-            Occurrence::Restart => self.with_outbox(me, out, |node, out| {
-                let _starting = Starting::after(&node.state);
-                let call = Call::begin(protocol, (me, me), Cause::Restart, &());
-                node.state = in_user_code(|| protocol.restart(&node.state, out));
-                call.end(&node.state);
-                node.up = true;
-            }),
-            Occurrence::Wiped => self.with_outbox(me, out, |node, out| {
-                let _starting = Starting::after(&node.state);
-                let call = Call::begin(protocol, (me, me), Cause::Start, &());
-                node.state = in_user_code(|| match protocol.connections() {
-                    Some(connections) => connections.wipe(&node.state, out),
-                    None => protocol.start(out),
-                });
-                call.end(&node.state);
-                node.up = true;
-            }),
+            Occurrence::Restart => self.restart_intact(protocol, me, out),
+            Occurrence::Wiped => self.restart_wiped(protocol, me, out),
         }
     }
 
@@ -213,6 +188,56 @@ impl<P: Protocol> Node<P> {
             let call = Call::begin(protocol, (me, me), Cause::Timeout, &timer);
             in_user_code(|| protocol.on_timeout(&mut node.state, timer, out));
             call.end(&node.state);
+        });
+    }
+
+    /// The case of [`handle`](Node::handle) for an input.
+    #[inline(always)]
+    fn take_input(&mut self, protocol: &P, me: NodeId, input: P::Input, out: &mut Outbox<P>) {
+        self.with_outbox(me, out, |node, out| {
+            let call = Call::begin(protocol, (me, me), Cause::Input, &input);
+            in_user_code(|| protocol.on_input(&mut node.state, input, out));
+            call.end(&node.state);
+        });
+    }
+
+    /// Takes the node down, and cancels its timers. Only a runtime has a handler for that.
+    #[inline]
+    fn crash(&mut self, protocol: &P, me: NodeId, out: &mut Outbox<P>) {
+        self.with_outbox(me, out, |node, out| {
+            if protocol.runtime().handles_crashes() {
+                in_user_code(|| protocol.runtime().on_crash(&mut node.state, out));
+                out.timers.clear();
+            }
+            node.up = false;
+            node.timers.clear();
+        });
+    }
+
+    /// Starts the node again from what survives of its state.
+    #[inline]
+    fn restart_intact(&mut self, protocol: &P, me: NodeId, out: &mut Outbox<P>) {
+        self.with_outbox(me, out, |node, out| {
+            let _starting = Starting::after(&node.state);
+            let call = Call::begin(protocol, (me, me), Cause::Restart, &());
+            node.state = in_user_code(|| protocol.restart(&node.state, out));
+            call.end(&node.state);
+            node.up = true;
+        });
+    }
+
+    /// Starts the node again as if for the first time.
+    #[inline]
+    fn restart_wiped(&mut self, protocol: &P, me: NodeId, out: &mut Outbox<P>) {
+        self.with_outbox(me, out, |node, out| {
+            let _starting = Starting::after(&node.state);
+            let call = Call::begin(protocol, (me, me), Cause::Start, &());
+            node.state = in_user_code(|| match protocol.connections() {
+                Some(connections) => connections.wipe(&node.state, out),
+                None => protocol.start(out),
+            });
+            call.end(&node.state);
+            node.up = true;
         });
     }
 

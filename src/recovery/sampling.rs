@@ -13,7 +13,8 @@ use crate::recovery::graph::{Graph, RecoveryStatus};
 use crate::recovery::interned::{InternedParts, Key, NodeAction, WorldStep};
 use crate::recovery::lasso::FailingRun;
 use crate::recovery::timing::{TimerModel, UNTRACKED};
-use crate::system::untyped::AnyState;
+use crate::scenario::Reason;
+use crate::system::untyped::{AnyState, AnyStep};
 use crate::util::random::{Purpose, below, stream};
 
 /// How many schedules are sampled.
@@ -71,6 +72,7 @@ fn only_confirms(graph: &Graph<'_>) -> bool {
     graph.parts.timings.model() != TimerModel::first(graph.parts.rules)
 }
 
+/// Samples schedule number `run` from the state `first`.
 fn sample_one(
     graph: &mut Graph<'_>,
     first: &Key,
@@ -78,130 +80,252 @@ fn sample_one(
     samples: HandlerSamples,
     finds_loops: bool,
 ) -> Sample {
-    // Simulated clusters are larger than explored ones, so the limits apply to each node.
-    let config = graph.config;
-    let nodes = graph.parts.scenario.nodes;
-    let max_steps = graph.parts.rules.config.steps() as usize * nodes;
-    let max_timeouts = usize::from(config.timeouts) * nodes;
-    let mut rng = stream(SEED, run, Purpose::Run);
-    let mut current = first.clone();
-    let mut steps = Vec::new();
-    let mut timeouts = 0;
-    // The states in which a timer fired; a loop without a timeout may be unfair. Maps the normal
-    // form to the number of steps before the state, and the actual state's index in `schedule`.
-    let mut visited: IndexMap<Key, (usize, usize), FxBuildHasher> = IndexMap::default();
-    // By message: the last step that could have delivered it, and did not.
-    let mut skipped: IndexMap<u32, usize, FxBuildHasher> = IndexMap::default();
-    // The last step that may have depended on the absolute values of terms.
-    let mut absolute = None;
-    let mut clock = SampledClock::new(&graph.parts, first, &mut rng);
-    if !finds_loops {
-        current[graph.parts.timing_index()] = UNTRACKED;
-    }
-    let mut live = vec![None; nodes];
-    let mut schedule = Schedule::default();
-    // By report: the number of steps before it was last repeated, or would have had no effect.
-    let mut reports = Vec::new();
-    graph.parts.add_reports(first, &mut reports);
-    let mut reports = Vec::from_iter(reports.into_iter().map(|report| (report, None)));
-    // The number of steps before the last state in which the predicate held, and the same for the
-    // last one in which it did not, with its index in `schedule`.
-    let (mut held, mut failed) = (None, None);
-    let ending = |steps, reason| FailingRun { steps, reason, ..FailingRun::default() };
+    let mut walk = Walk::new(graph, first, run, finds_loops);
+    let mut live = vec![None; graph.parts.scenario.nodes];
     loop {
         interrupt::poll();
-        let status = graph.cached_status(&current);
+        let status = graph.cached_status(&walk.current);
         match status {
             RecoveryStatus::Recovered if !graph.parts.rules.is_stability() => {
                 return Sample::Recovers;
             }
-            RecoveryStatus::Recovered => held = Some(steps.len()),
-            RecoveryStatus::Pending => failed = Some((steps.len(), schedule.len())),
-            RecoveryStatus::Panics => {
-                return Sample::Fails(ending(steps, graph.reason(&current)), schedule);
+            RecoveryStatus::Recovered => walk.past.held = Some(walk.steps.len()),
+            RecoveryStatus::Pending => {
+                walk.past.failed = Some((walk.steps.len(), walk.schedule.len()));
             }
+            RecoveryStatus::Panics => return walk.fail_here(graph),
         }
         let holds = status == RecoveryStatus::Recovered;
-        let is_cut_off = match &clock {
-            Some(_) if finds_loops && only_confirms(graph) && steps.len() >= max_steps => true,
-            Some(clock) => {
-                clock.is_stuck(max_steps) || !holds && clock.is_late() && timeouts > max_timeouts
-            }
-            None => steps.len() >= max_steps || timeouts > max_timeouts,
-        };
-        if is_cut_off {
-            return Sample::CutOff(ending(steps, graph.reason(&current)), schedule.states_from(0));
+        if walk.is_cut_off(graph, holds) {
+            let run = failing_run(walk.steps, graph.reason(&walk.current));
+            return Sample::CutOff(run, walk.schedule.states_from(0));
         }
-        let mut actions = graph.parts.actions(&current);
-        let repeats = Vec::from_iter(
-            actions.extract_if(.., |(_, action)| graph.parts.is_repeat(&current, *action)),
-        );
-        let only_repeats = actions.is_empty() && !repeats.is_empty();
-        if only_repeats || !repeats.is_empty() && below(&mut rng, 2) == 0 {
-            actions.clone_from(&repeats);
-        }
-        if let Some(clock) = clock.as_mut().filter(|_| only_repeats) {
-            clock.wait_for_report();
-        }
-        if clock.as_mut().is_some_and(|clock| clock.advance(holds, &mut actions)) {
+
+        let Offer { mut actions, repeats, only_repeats } = walk.offer(graph);
+        if walk.clock.as_mut().is_some_and(|clock| clock.advance(holds, &mut actions)) {
             return Sample::Recovers;
         }
         if actions.is_empty() {
-            return Sample::Fails(ending(steps, graph.reason(&current)), schedule);
+            return walk.fail_here(graph);
         }
-        let action = actions[below(&mut rng, actions.len() as u64) as usize];
+
+        let action = actions[below(&mut walk.rng, actions.len() as u64) as usize];
         if graph.parts.has_deferred() {
-            let messages = actions.iter().filter_map(|(_, action)| action.message());
-            skipped.extend(messages.map(|message| (message, steps.len())));
-            if let Some(message) = action.1.message() {
-                skipped.swap_remove(&message);
-            }
+            walk.past.record_skipped(&actions, action, walk.steps.len());
         }
+        let live = &mut live[action.0];
         let (step, next, is_random) =
-            take(&mut graph.parts, &current, action, samples, &mut live[action.0], &mut rng);
+            take(&mut graph.parts, &walk.current, action, samples, live, &mut walk.rng);
         if step.fires() {
-            graph.record_forced(&current);
+            graph.record_forced(&walk.current);
         }
+
+        // A loop without a timeout may be unfair.
         let has_waited = step.fires() || only_repeats;
-        timeouts += usize::from(has_waited);
-        if has_waited && finds_loops {
-            let normal = graph.parts.normal(&current).unwrap_or_else(|| current.clone());
-            if let Some((before, index)) = visited.insert(normal, (steps.len(), schedule.len()))
-                && (schedule.state(index) == Some(&current) || absolute < Some(before))
-                && reports.iter().all(|(_, served)| *served >= Some(before))
-                && graph.parts.in_flight(&current).iter().all(|id| skipped.get(id) < Some(&before))
-                && clock.as_ref().is_none_or(|clock| clock.are_set_since(before))
-                && let Some((_, failed)) = failed.filter(|(steps, _)| *steps >= before)
-            {
-                schedule.repeat_from(index);
-                if graph.needs_fixed_samples(&schedule) {
-                    return Sample::Recovers;
-                }
-                if schedule.state(index) != Some(&current) {
-                    graph.check_higher_terms(&schedule.states_from(index));
-                }
-                let run = ending(steps, graph.reason(schedule.state(failed).unwrap_or(&current)));
-                let relapses = held >= Some(before);
-                let run = FailingRun { loop_start: Some(before), relapses, ..run };
-                return Sample::Fails(run, schedule);
-            }
+        walk.timeouts += usize::from(has_waited);
+        if has_waited
+            && finds_loops
+            && let Some(found) = walk.visit(graph)
+        {
+            return walk.end_in_loop(graph, found);
         }
-        for (report, served) in reports.iter_mut().filter(|_| has_waited || !repeats.is_empty()) {
-            let is_own = |(_, action): &NodeAction| action.message() == Some(*report);
-            if is_own(&action) || !repeats.iter().any(is_own) {
-                *served = Some(steps.len());
-            }
+
+        if has_waited || !repeats.is_empty() {
+            walk.past.record_reports(&repeats, action, walk.steps.len());
         }
-        if let (Some(clock), Some(change)) = (&mut clock, step.timers) {
-            clock.apply(graph.parts.timings.change(change), steps.len(), &mut rng);
+        walk.advance(graph, &step, next, is_random);
+        if let Some(panicked) = step.panicked {
+            return Sample::Fails(failing_run(walk.steps, panicked), walk.schedule);
+        }
+    }
+}
+
+fn failing_run(steps: Vec<AnyStep>, reason: Reason) -> FailingRun {
+    FailingRun { steps, reason, ..FailingRun::default() }
+}
+
+/// A schedule that is being sampled.
+struct Walk {
+    rng: ChaCha8Rng,
+    clock: Option<SampledClock>,
+    finds_loops: bool,
+    max_steps: usize,
+    max_timeouts: usize,
+    current: Key,
+    steps: Vec<AnyStep>,
+    schedule: Schedule,
+    timeouts: usize,
+    past: Past,
+}
+
+/// What decides whether a repeated state closes a fair loop that does not recover. Each moment is
+/// given as the number of steps before it.
+#[derive(Default)]
+struct Past {
+    /// The states in which the schedule has waited, by their normal form. Each has its moment, and
+    /// the index of the actual state in the schedule.
+    visited: IndexMap<Key, (usize, usize), FxBuildHasher>,
+    /// By message: the last step that could have delivered it, and did not.
+    skipped: IndexMap<u32, usize, FxBuildHasher>,
+    /// By report: when it was last repeated, or would have had no effect.
+    reports: Vec<(u32, Option<usize>)>,
+    /// The last step that may have depended on the absolute values of terms.
+    absolute: Option<usize>,
+    /// The last state in which the predicate held.
+    held: Option<usize>,
+    /// The last state in which it did not, and its index in the schedule.
+    failed: Option<(usize, usize)>,
+}
+
+/// The actions among which the next step is sampled.
+struct Offer {
+    actions: Vec<NodeAction>,
+    /// The enabled actions that repeat a report, whether or not they are offered.
+    repeats: Vec<NodeAction>,
+    /// Whether nothing else is enabled, so that the nodes wait for a report.
+    only_repeats: bool,
+}
+
+/// A fair loop that ends in the current state.
+struct Loop {
+    /// The number of steps before it.
+    start: usize,
+    /// The index of its first state in the schedule.
+    first: usize,
+    /// The index of its last state in which the predicate does not hold.
+    failed: usize,
+}
+
+impl Walk {
+    fn new(graph: &mut Graph<'_>, first: &Key, run: u64, finds_loops: bool) -> Walk {
+        let mut rng = stream(SEED, run, Purpose::Run);
+        let clock = SampledClock::new(&graph.parts, first, &mut rng);
+
+        let mut current = first.clone();
+        if !finds_loops {
+            current[graph.parts.timing_index()] = UNTRACKED;
+        }
+
+        let mut reports = Vec::new();
+        graph.parts.add_reports(first, &mut reports);
+        let reports = reports.into_iter().map(|report| (report, None)).collect();
+
+        // Simulated clusters are larger than explored ones, so the limits apply to each node.
+        let nodes = graph.parts.scenario.nodes;
+        Walk {
+            rng,
+            clock,
+            finds_loops,
+            max_steps: graph.parts.rules.config.steps() as usize * nodes,
+            max_timeouts: usize::from(graph.config.timeouts) * nodes,
+            current,
+            steps: Vec::new(),
+            schedule: Schedule::default(),
+            timeouts: 0,
+            past: Past { reports, ..Past::default() },
+        }
+    }
+
+    /// Returns whether a limit ends the schedule. `holds` is whether the predicate holds now.
+    fn is_cut_off(&self, graph: &Graph<'_>, holds: bool) -> bool {
+        let is_out_of_steps = self.steps.len() >= self.max_steps;
+        let is_out_of_timeouts = self.timeouts > self.max_timeouts;
+        match &self.clock {
+            Some(_) if self.finds_loops && only_confirms(graph) && is_out_of_steps => true,
+            Some(clock) => {
+                clock.is_stuck(self.max_steps) || !holds && clock.is_late() && is_out_of_timeouts
+            }
+            None => is_out_of_steps || is_out_of_timeouts,
+        }
+    }
+
+    /// Offers either the repeats of reports or the other enabled actions, each half of the time.
+    fn offer(&mut self, graph: &mut Graph<'_>) -> Offer {
+        let mut actions = graph.parts.actions(&self.current);
+        let repeats = Vec::from_iter(
+            actions.extract_if(.., |(_, action)| graph.parts.is_repeat(&self.current, *action)),
+        );
+
+        let only_repeats = actions.is_empty() && !repeats.is_empty();
+        if only_repeats || !repeats.is_empty() && below(&mut self.rng, 2) == 0 {
+            actions.clone_from(&repeats);
+        }
+        if only_repeats && let Some(clock) = &mut self.clock {
+            clock.wait_for_report();
+        }
+        Offer { actions, repeats, only_repeats }
+    }
+
+    /// Records the current state, and returns the loop that it closes, if that is a failure.
+    fn visit(&mut self, graph: &mut Graph<'_>) -> Option<Loop> {
+        let Walk { current, schedule, past, clock, .. } = self;
+        let normal = graph.parts.normal(current).unwrap_or_else(|| current.clone());
+        let (start, first) = past.visited.insert(normal, (self.steps.len(), schedule.len()))?;
+
+        let can_repeat = schedule.state(first) == Some(&*current) || past.absolute < Some(start);
+        if !can_repeat {
+            return None;
+        }
+
+        let is_fair = past.reports.iter().all(|(_, served)| *served >= Some(start))
+            && graph.parts.in_flight(current).iter().all(|id| past.skipped.get(id) < Some(&start))
+            && clock.as_ref().is_none_or(|clock| clock.are_set_since(start));
+        let (failed_at, failed) = past.failed?;
+        (is_fair && failed_at >= start).then_some(Loop { start, first, failed })
+    }
+
+    fn end_in_loop(self, graph: &mut Graph<'_>, Loop { start, first, failed }: Loop) -> Sample {
+        let Walk { current, steps, mut schedule, past, .. } = self;
+        schedule.repeat_from(first);
+        if graph.needs_fixed_samples(&schedule) {
+            return Sample::Recovers;
+        }
+        if schedule.state(first) != Some(&current) {
+            graph.check_higher_terms(&schedule.states_from(first));
+        }
+
+        let run = failing_run(steps, graph.reason(schedule.state(failed).unwrap_or(&current)));
+        let relapses = past.held >= Some(start);
+        Sample::Fails(FailingRun { loop_start: Some(start), relapses, ..run }, schedule)
+    }
+
+    /// Ends the schedule as a failure of its current state.
+    fn fail_here(self, graph: &Graph<'_>) -> Sample {
+        Sample::Fails(failing_run(self.steps, graph.reason(&self.current)), self.schedule)
+    }
+
+    /// Appends `step`, which leads to `next`. `is_random` is whether its handler has random samples.
+    fn advance(&mut self, graph: &mut Graph<'_>, step: &WorldStep, next: Key, is_random: bool) {
+        let now = self.steps.len();
+        if let (Some(clock), Some(change)) = (&mut self.clock, step.timers) {
+            clock.apply(graph.parts.timings.change(change), now, &mut self.rng);
         }
         if is_random || graph.parts.terms.is_absolute(step.before, step.action) {
-            absolute = Some(steps.len());
+            self.past.absolute = Some(now);
         }
-        steps.extend(graph.parts.steps_of(&step));
-        schedule.push(std::mem::replace(&mut current, next), &step);
-        if let Some(panicked) = step.panicked {
-            return Sample::Fails(ending(steps, panicked), schedule);
+
+        self.steps.extend(graph.parts.steps_of(step));
+        self.schedule.push(std::mem::replace(&mut self.current, next), step);
+    }
+}
+
+impl Past {
+    /// Records the messages that `offered` could have delivered, apart from the `taken` one.
+    fn record_skipped(&mut self, offered: &[NodeAction], (_, taken): NodeAction, now: usize) {
+        let messages = offered.iter().filter_map(|(_, action)| action.message());
+        self.skipped.extend(messages.map(|message| (message, now)));
+        if let Some(message) = taken.message() {
+            self.skipped.swap_remove(&message);
+        }
+    }
+
+    /// Records the report that is `taken`, and those that have no effect and so are not among `repeats`.
+    fn record_reports(&mut self, repeats: &[NodeAction], taken: NodeAction, now: usize) {
+        for (report, served) in &mut self.reports {
+            let is_own = |(_, action): &NodeAction| action.message() == Some(*report);
+            if is_own(&taken) || !repeats.iter().any(is_own) {
+                *served = Some(now);
+            }
         }
     }
 }

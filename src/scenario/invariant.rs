@@ -559,53 +559,22 @@ impl<P: Protocol> Invariant<P> {
     /// for an invariant that reads the messages in flight.
     pub(crate) fn lifted<O: Embeds<P>>(self, inner: fn(&World<O>) -> World<P>) -> Invariant<O> {
         let inner = if self.reads_messages() { inner } else { inner_nodes };
-        let scope = match self.scope {
-            Scope::Node(check) => Scope::Node(lift_node_check(check)),
-            Scope::Nodes(check) => Scope::Nodes(lift_check(check)),
-            Scope::Quiescent(check) => {
-                // The inner check sees only the work of the inner protocol.
-                let check = lift_check::<O, P>(check);
-                Scope::Quiescent(Arc::new(move |outer: &O, nodes| {
-                    let is_working = nodes.iter().any(|node| node.is_working(outer));
-                    if is_working { Ok(()) } else { check(outer, nodes) }
-                }))
-            }
-            Scope::Converges(rules, recovered) => Scope::Converges(rules, lift_check(recovered)),
-            Scope::Recovers(rules, recovered) => Scope::Recovers(rules, lift_check(recovered)),
-            Scope::World(check) => {
-                Scope::World(Arc::new(move |outer: &O, world| check(outer.inner(), &inner(world))))
-            }
-            Scope::Temporal(inner) => Scope::Temporal(Arc::new(InnerLiveness::<O, P>::new(inner))),
-            Scope::History(monitor) => Scope::History(Box::new(LiftedMonitor { monitor, inner })),
-        };
-        let Invariant {
-            name,
-            sentence: description,
-            predicate,
-            only_within_constraint,
-            reads_only_state,
-            ignores_responses,
-            responses,
-            despite_drift,
-            has_former_rules,
-            when_cut,
-            rebuild,
-            ..
-        } = self;
+
         Invariant {
-            name,
-            sentence: description,
-            scope,
+            scope: lift_scope(self.scope, inner),
+            when_cut: self.when_cut.map(WhenCut::lifted),
+            rebuild: self.rebuild.map(|Rebuild(check)| Rebuild(lift_node_check(check))),
             incremental: None,
-            predicate,
-            only_within_constraint,
-            reads_only_state,
-            ignores_responses,
-            responses,
-            despite_drift,
-            has_former_rules,
-            when_cut: when_cut.map(WhenCut::lifted),
-            rebuild: rebuild.map(|Rebuild(check)| Rebuild(lift_node_check(check))),
+
+            name: self.name,
+            sentence: self.sentence,
+            predicate: self.predicate,
+            only_within_constraint: self.only_within_constraint,
+            reads_only_state: self.reads_only_state,
+            ignores_responses: self.ignores_responses,
+            responses: self.responses,
+            despite_drift: self.despite_drift,
+            has_former_rules: self.has_former_rules,
         }
     }
 
@@ -681,6 +650,34 @@ impl<P: Protocol> Debug for Scope<P> {
             Scope::Temporal(_) => "Temporal",
             Scope::History(_) => "History",
         })
+    }
+}
+
+/// Lifts the check of an invariant to the outer protocol. `inner` converts the global state.
+fn lift_scope<O: Embeds<P>, P: Protocol>(
+    scope: Scope<P>,
+    inner: fn(&World<O>) -> World<P>,
+) -> Scope<O> {
+    match scope {
+        Scope::Node(check) => Scope::Node(lift_node_check(check)),
+        Scope::Nodes(check) => Scope::Nodes(lift_check(check)),
+        Scope::Quiescent(check) => {
+            // The inner check sees only the work of the inner protocol.
+            let check = lift_check::<O, P>(check);
+            Scope::Quiescent(Arc::new(move |outer: &O, nodes| {
+                let is_working = nodes.iter().any(|node| node.is_working(outer));
+                if is_working { Ok(()) } else { check(outer, nodes) }
+            }))
+        }
+
+        Scope::World(check) => {
+            Scope::World(Arc::new(move |outer: &O, world| check(outer.inner(), &inner(world))))
+        }
+        Scope::History(monitor) => Scope::History(Box::new(LiftedMonitor { monitor, inner })),
+
+        Scope::Converges(rules, recovered) => Scope::Converges(rules, lift_check(recovered)),
+        Scope::Recovers(rules, recovered) => Scope::Recovers(rules, lift_check(recovered)),
+        Scope::Temporal(claims) => Scope::Temporal(Arc::new(InnerLiveness::<O, P>::new(claims))),
     }
 }
 

@@ -42,6 +42,15 @@ pub(crate) enum Source<'a> {
     Other,
 }
 
+impl<'a> Source<'a> {
+    fn origin(self) -> Option<&'a Origin> {
+        match self {
+            Source::Run(origin) => Some(origin),
+            Source::Search | Source::Other => None,
+        }
+    }
+}
+
 /// The last trace whose clients skip no request, and the steps that are set aside to return to it.
 struct InOrder {
     requests: Requests,
@@ -77,27 +86,9 @@ pub(crate) fn shrink_trace(
     effort: Effort,
     observer: &mut dyn Observer,
 ) -> Result<Shrunk, ShrinkError> {
-    let result = observer.interrupt(GRACE).run(|| replayed(scenario, trace, Some(invariant)));
-    let (steps, violation) = match result
-        .map_err(|why| ShrinkError::Interrupted(format!("its replay was interrupted: {why}")))?
-    {
-        Replay::Breaks { steps, violation: failure } => (steps, failure),
-        Replay::RanToEnd => {
-            return Err(ShrinkError::NotReproduced(format!(
-                "the trace does not break `{invariant}`"
-            )));
-        }
-        Replay::WentAnotherWay(divergence) => {
-            return Err(ShrinkError::NotReproduced(format!(
-                "step {} of the trace ({}) cannot happen: {}",
-                divergence.at + 1,
-                divergence.step,
-                divergence.why
-            )));
-        }
-    };
+    let (steps, violation) = reproduce(scenario, trace, invariant, observer)?;
 
-    let origin = if let Source::Run(origin) = source { Some(origin) } else { None };
+    let origin = source.origin();
     let failing = trace[..steps].to_vec();
     let mut shrinker = Shrinker::new(scenario, failing, violation, known, effort, observer);
     if origin.is_some()
@@ -106,6 +97,7 @@ pub(crate) fn shrink_trace(
     {
         shrinker.effort.states = STATES_FOR_RUNS;
     }
+
     let (mut in_order, mut has_recipes) = (None, false);
     let mut minimality = shrinker.until_interrupted(|shrinker| {
         // Removing steps would break the loop of a lasso, and exploration finds a short one.
@@ -113,6 +105,7 @@ pub(crate) fn shrink_trace(
             shrinker.stage("found");
             return shrinker.stop(EarlyStop::Unsupported);
         }
+
         shrinker.keep_only_target();
         let sampled = sampled_inputs(scenario, source, invariant);
         if sampled.is_some() || !input_seeds.is_empty() && scenario.has_random_inputs() {
@@ -120,30 +113,21 @@ pub(crate) fn shrink_trace(
             scenario.add_recipes(trace, input_seeds);
             has_recipes = invariant != DETERMINISTIC && !scenario.runtime_kind().is_programs();
         }
+
         shrinker.allowed =
             Allowed::of(&shrinker.scenario, &trace[..steps], &shrinker.violation, source);
         let own = ExtraFaults::default().with_steps(scenario, trace);
         shrinker.allowed.faults = origin.map_or(own, |it| own.with_simulated(scenario, &it.plan));
-        // A replay checks recovery only at the end, but an earlier state may fail too.
-        if search::is_recovery(scenario, invariant) {
-            shrinker.with_optional_steps(25, |it| _ = it.attempt(&it.scenario.clone(), trace));
-        }
-        shrinker.stage("found");
-        shrinker.with_optional_steps(25, Shrinker::remove_nodes);
-        shrinker.stage("scenario");
-        let origin = origin.filter(|_| shrinker.scenario.nodes == scenario.nodes);
+
+        shrink_scenario(shrinker, scenario, trace, invariant);
+
+        // The plan of a run fits only the cluster for which it was sampled.
+        let origin = if shrinker.scenario.nodes == scenario.nodes { origin } else { None };
         if scenario.runtime_kind().is_programs() {
             return costly::shrink(shrinker, origin);
         }
-        if let Some(origin) = origin {
-            shrinker.with_optional_steps(10, |it| system::slow_down_clients(it, origin));
-            shrinker.stage("fault plan");
-        }
-        // The other stages take minutes for a failure after many rounds.
-        if shrinker.failing.len() > LATE_FAILURE {
-            edits::remove_groups(shrinker, &shrinker.failing.clone());
-            edits::remove_rounds(shrinker, &shrinker.failing.clone());
-        }
+        shrink_coarsely(shrinker, origin);
+
         // A trace shrinks much further if clients may skip requests, and most gaps are easy to close.
         in_order = shrinker.allowed.requests.take().map(|requests| InOrder {
             requests,
@@ -153,6 +137,7 @@ pub(crate) fn shrink_trace(
         });
         shrinker.minimize()
     });
+
     if let Some(in_order) = in_order {
         minimality = shrinker.close_gaps(minimality, in_order);
         minimality = shrinker.try_other_requests(minimality);
@@ -169,6 +154,7 @@ pub(crate) fn shrink_trace(
             shrinker.violation = failure;
         }
     }
+
     Ok(Shrunk {
         // Restore the invariants and goals that shrinking removed.
         scenario: scenario.with_nodes(shrinker.scenario.nodes),
@@ -179,6 +165,60 @@ pub(crate) fn shrink_trace(
         tries: shrinker.tries,
         stages: shrinker.stages,
     })
+}
+
+/// Replays a trace, and returns its violation of `invariant` with the number of steps up to it.
+fn reproduce(
+    scenario: &AnyScenario,
+    trace: &[AnyStep],
+    invariant: &str,
+    observer: &dyn Observer,
+) -> Result<(usize, Violation), ShrinkError> {
+    let replay = observer.interrupt(GRACE).run(|| replayed(scenario, trace, Some(invariant)));
+    let interrupted = |why| ShrinkError::Interrupted(format!("its replay was interrupted: {why}"));
+
+    let reason = match replay.map_err(interrupted)? {
+        Replay::Breaks { steps, violation } => return Ok((steps, violation)),
+        Replay::RanToEnd => format!("the trace does not break `{invariant}`"),
+        Replay::WentAnotherWay(divergence) => format!(
+            "step {} of the trace ({}) cannot happen: {}",
+            divergence.at + 1,
+            divergence.step,
+            divergence.why
+        ),
+    };
+    Err(ShrinkError::NotReproduced(reason))
+}
+
+/// Ends `trace` at its first failure, and then removes the nodes that the failure does not need.
+fn shrink_scenario(
+    shrinker: &mut TraceShrinker<'_>,
+    scenario: &AnyScenario,
+    trace: &[AnyStep],
+    invariant: &str,
+) {
+    // A replay checks recovery only at the end, but an earlier state may fail too.
+    if search::is_recovery(scenario, invariant) {
+        shrinker.with_optional_steps(25, |it| _ = it.attempt(&it.scenario.clone(), trace));
+    }
+    shrinker.stage("found");
+
+    shrinker.with_optional_steps(25, Shrinker::remove_nodes);
+    shrinker.stage("scenario");
+}
+
+/// Runs the stages that remove much of a long trace in few attempts.
+fn shrink_coarsely(shrinker: &mut TraceShrinker<'_>, origin: Option<&Origin>) {
+    if let Some(origin) = origin {
+        shrinker.with_optional_steps(10, |it| system::slow_down_clients(it, origin));
+        shrinker.stage("fault plan");
+    }
+
+    // The other stages take minutes for a failure after many rounds.
+    if shrinker.failing.len() > LATE_FAILURE {
+        edits::remove_groups(shrinker, &shrinker.failing.clone());
+        edits::remove_rounds(shrinker, &shrinker.failing.clone());
+    }
 }
 
 impl TraceShrinker<'_> {

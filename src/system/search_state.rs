@@ -131,6 +131,7 @@ impl<P: Protocol> SearchState<P> {
     fn enabled_at(&self, scenario: &Scenario<P>, me: NodeId, steps: &mut Vec<Step<P>>) {
         let node = &self.world.nodes[me.index()];
         let mailbox = &self.world.mail[me.index()];
+
         for action in message_actions(scenario, node.up) {
             for envelope in mailbox.deliverable(scenario.links) {
                 let Envelope { from, message } = envelope;
@@ -140,15 +141,17 @@ impl<P: Protocol> SearchState<P> {
                 }
             }
         }
-        let timers = node.timers.iter().filter(|_| node.up);
-        for (timer, _) in timers {
-            if !self.world.holds_back(scenario, me, timer)
+
+        for (timer, _) in node.timers.iter() {
+            if node.up
+                && !self.world.holds_back(scenario, me, timer)
                 && self.world.peer_allows(scenario, timer)
                 && scenario.offers_timer((me, &node.state), timer, mailbox.messages())
             {
                 steps.push(Step::new(me, Act::Timeout(timer.clone())));
             }
         }
+
         for (client, sent) in self.budget_usage.scripts.iter().enumerate() {
             let client = ClientId(client as u8);
             if let Some((to, input)) = scenario.next_input(client, *sent)
@@ -160,9 +163,12 @@ impl<P: Protocol> SearchState<P> {
                 steps.push(Step::new(me, Act::Input { client, input: input.clone() }));
             }
         }
-        let others = other_acts(scenario, me, node);
-        let others = others.filter(|act| *act != Act::Tick || self.world.may_tick(scenario, me));
-        steps.extend(others.map(|act| Step::new(me, act)));
+
+        for act in other_acts(scenario, me, node) {
+            if act != Act::Tick || self.world.may_tick(scenario, me) {
+                steps.push(Step::new(me, act));
+            }
+        }
     }
 
     fn check_clock_bound(&self, scenario: &Scenario<P>, me: NodeId) -> Result<(), Bound> {
@@ -203,9 +209,10 @@ impl<P: Protocol> SearchState<P> {
         step: &Step<P>,
         out: &mut Outbox<P>,
     ) -> Observations {
-        out.choices.chooser = Chooser::Script(step.choices.clone());
         let mut observations = Observations::default();
-        let before = scenario.maps_states().then(|| self.mapped(scenario));
+        let mapped_before = scenario.maps_states().then(|| self.mapped(scenario));
+
+        out.choices.chooser = Chooser::Script(step.choices.clone());
         out.choices.lives = std::mem::take(&mut self.lives);
         if let Err(panic) = self.world.apply(scenario, step, out) {
             self.set_panic(Some((step.node, &panic)));
@@ -214,37 +221,55 @@ impl<P: Protocol> SearchState<P> {
         }
         self.lives = std::mem::take(&mut out.choices.lives);
         observations.has_sampled = out.choices.has_sampled;
+
+        // A replay may exceed the budget, and then leaves the usage as it is.
         if let Ok(Some(usage)) = self.budget_usage.after(scenario, step) {
             self.budget_usage = Arc::new(usage);
         }
         if let Some(effect) = RequestEffect::in_search(scenario, step, out) {
             self.waiting = self.waiting.after(scenario, &self.budget_usage, &effect);
         }
+
         let node = &self.world.nodes[step.node.index()];
         if is_observable(step, out) {
             let monitors = Arc::make_mut(&mut self.watches);
             Dispatcher::new(&scenario.protocol, &scenario.goals, monitors, &mut observations)
                 .observe_step(step, node, out);
         }
-        self.set_panic(observations.panicked.as_ref().map(|it| (step.node, it)));
+        self.set_panic(observations.panicked.as_ref().map(|panic| (step.node, panic)));
         observations.marks.extend_from_slice(&out.marks);
-        if let Act::Timeout(action) = &step.act
+
+        self.check_refinements(scenario, step, mapped_before, &mut observations);
+        observations
+    }
+
+    /// Shows a step that has been taken to the monitors of refinements. `before` has the abstract
+    /// states before it, if the scenario maps states.
+    #[inline]
+    fn check_refinements(
+        &mut self,
+        scenario: &Scenario<P>,
+        step: &Step<P>,
+        before: Option<MappedStates>,
+        observations: &mut Observations,
+    ) {
+        let action = match &step.act {
+            Act::Timeout(action) => Some(action),
+            _ => None,
+        };
+        if let Some(action) = action
             && scenario.has_refinement(RefinementKind::Actions)
         {
             observe_action(Arc::make_mut(&mut self.watches).as_mut_slice(), action);
         }
-        if let Some(before) = before {
-            let action = match &step.act {
-                Act::Timeout(timer) => Some(typed_action(timer)),
-                _ => None,
-            };
-            let results = before.check_step(action, &self.mapped(scenario));
-            if !results.violations.is_empty() {
-                results.mark(Arc::make_mut(&mut self.watches).as_mut_slice());
-            }
-            observations.changed = results.changed;
+
+        let Some(before) = before else { return };
+        let results =
+            before.check_step(action.map(|action| typed_action(action)), &self.mapped(scenario));
+        if !results.violations.is_empty() {
+            results.mark(Arc::make_mut(&mut self.watches).as_mut_slice());
         }
-        observations
+        observations.changed = results.changed;
     }
 
     /// Creates a state in which nothing has panicked, and no client waits.

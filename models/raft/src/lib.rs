@@ -264,6 +264,8 @@ impl<S: StateMachine> Protocol for Raft<S> {
                 Role::Follower | Role::PreCandidate { .. } | Role::Candidate { .. },
                 Timer::Election,
             ) => self.on_election_timeout(state, out),
+            (Role::Follower, Timer::Hearing) => state.hears_leader = false,
+
             (Role::Leader(leader), Timer::Heartbeat) => {
                 for follower in &mut leader.followers {
                     follower.asked = follower.matched < state.log.last();
@@ -272,22 +274,18 @@ impl<S: StateMachine> Protocol for Raft<S> {
                 self.resend_confirm(state, out);
                 out.set_timer(Timer::Heartbeat, self.options.timing.heartbeat);
             }
-            (Role::Follower, Timer::Hearing) => state.hears_leader = false,
+            (Role::Leader(_), Timer::Election) => self.on_quorum_timeout(state, out),
+            // The transfer has timed out, so this server stays leader.
+            (Role::Leader(leader), Timer::Transfer) => leader.transfer = None,
+
             (
                 Role::PreCandidate { .. } | Role::Candidate { .. } | Role::Leader(_),
                 Timer::Hearing,
-            ) => {
-                unreachable!("only followers set this timer");
-            }
-            // The transfer has timed out, so this server stays leader.
-            (Role::Leader(leader), Timer::Transfer) => leader.transfer = None,
-            (Role::Leader(_), Timer::Election) => self.on_quorum_timeout(state, out),
+            ) => unreachable!("only followers set this timer"),
             (
                 Role::Follower | Role::PreCandidate { .. } | Role::Candidate { .. },
                 Timer::Heartbeat | Timer::Transfer,
-            ) => {
-                unreachable!("only leaders set these timers");
-            }
+            ) => unreachable!("only leaders set these timers"),
         }
     }
 

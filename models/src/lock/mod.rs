@@ -109,35 +109,19 @@ impl Protocol for Lock {
         out: &mut Outbox<Self>,
     ) {
         match (&mut *state, message) {
-            // A client is queued once, however often its request arrives. The holder may ask too:
-            // the service cannot distinguish a delayed duplicate from a restarted client, so it
-            // neither repeats the grant nor revokes the lease.
-            (State::Service(service), Message::Acquire) => {
-                if !service.waiting.contains(&from) {
-                    service.waiting.push(from);
-                }
-                self.grant_next(service, Some(from), out);
-            }
+            (State::Service(service), Message::Acquire) => self.acquire(service, from, out),
             (State::Service(service), Message::Renew(token)) => {
                 self.renew(service, from, token, out);
             }
             (State::Service(service), Message::Release(token)) => {
                 self.release(service, token, out);
             }
+
             (State::Client(client), Message::Granted { token, until }) => {
                 self.on_granted(client, token, until, out);
             }
-            // A renewal only ever extends the lease, because renewals may be reordered. One for an
-            // abandoned lease is ignored.
             (State::Client(client), Message::Renewed { token, until }) => {
-                let renewed = self.local_expiry(until, out);
-                if let Stance::Holding { ends, .. } = &mut client.stance
-                    && client.token == token
-                    && *ends < renewed
-                {
-                    *ends = renewed;
-                    out.emit(Event::Prolonged(token));
-                }
+                self.on_renewed(client, token, until, out);
             }
             (State::Client(client), Message::Written(fence)) => {
                 client.on_response(fence, Event::Wrote, out);
@@ -150,6 +134,7 @@ impl Protocol for Lock {
             (State::Client(client), Message::Value { of, newest }) => {
                 client.on_response(of, Event::Found(newest), out);
             }
+
             (State::Store(store), Message::Write(fence)) => {
                 let response = store.write(fence, self.bug, out);
                 out.send(from, response);
@@ -158,6 +143,7 @@ impl Protocol for Lock {
                 let response = store.read(fence, self.bug, out);
                 out.send(from, response);
             }
+
             (state, message) => unreachable!("unexpected {message:?} at {state:?}"),
         }
     }
@@ -273,6 +259,16 @@ impl store::UsesStore for Lock {
 
 /// The service.
 impl Lock {
+    /// Queues a client once, however often its request arrives. The holder may ask too: the service
+    /// cannot distinguish a delayed duplicate from a restarted client, so it neither repeats the
+    /// grant nor revokes the lease.
+    fn acquire(&self, service: &mut Service, from: NodeId, out: &mut Outbox<Self>) {
+        if !service.waiting.contains(&from) {
+            service.waiting.push(from);
+        }
+        self.grant_next(service, Some(from), out);
+    }
+
     /// Grants the lock to the first waiting client, if it is free or its lease has expired.
     /// `requester` is the client whose request is being handled.
     fn grant_next(&self, service: &mut Service, requester: Option<NodeId>, out: &mut Outbox<Self>) {
@@ -345,6 +341,19 @@ impl Lock {
         if now < ends {
             client.stance = Stance::Holding { ends, asked: 0, open: None, value: None };
             out.emit(Event::Acquired(token));
+        }
+    }
+
+    /// Extends the lease, and never shortens it, because renewals may be reordered. A renewal of an
+    /// abandoned lease is ignored.
+    fn on_renewed(&self, client: &mut Client, token: Token, until: u64, out: &mut Outbox<Self>) {
+        let renewed = self.local_expiry(until, out);
+        if let Stance::Holding { ends, .. } = &mut client.stance
+            && client.token == token
+            && *ends < renewed
+        {
+            *ends = renewed;
+            out.emit(Event::Prolonged(token));
         }
     }
 

@@ -115,6 +115,7 @@ impl Protocol for Paxos {
             (State::Acceptor(acceptor), Message::Accept { ballot, value }) => {
                 self.accept(acceptor, from, Vote { ballot, value }, out);
             }
+
             // The response is for a ballot that this proposer has since abandoned.
             (
                 State::Proposer(proposer),
@@ -135,6 +136,7 @@ impl Protocol for Paxos {
                 // The ballot is already abandoned, or completed without this acceptor.
                 Phase::Idle | Phase::Refused { .. } | Phase::Learned(_) => {}
             },
+
             (state, message) => unreachable!("unexpected {message:?} at {state:?}"),
         }
     }
@@ -190,32 +192,9 @@ impl Protocol for Paxos {
                 }
                 Message::Promise { .. } | Message::Accepted { .. } | Message::Nack { .. } => false,
             },
+
             State::Proposer(_) if self.proposers_can_regress() => false,
-            State::Proposer(proposer) => match *message {
-                Message::Prepare { .. } | Message::Accept { .. } => false,
-                Message::Promise { ballot, .. }
-                | Message::Accepted { ballot }
-                | Message::Nack { ballot, .. }
-                    if ballot != proposer.ballot =>
-                {
-                    ballot < proposer.ballot
-                }
-                Message::Promise { .. } => match &proposer.phase {
-                    Phase::Preparing { promised, .. } => promised.contains(&from),
-                    Phase::Idle
-                    | Phase::Proposing { .. }
-                    | Phase::Refused { .. }
-                    | Phase::Learned(_) => true,
-                },
-                Message::Accepted { .. } => match &proposer.phase {
-                    Phase::Preparing { .. } => false,
-                    Phase::Proposing { accepted, .. } => accepted.contains(&from),
-                    Phase::Idle | Phase::Refused { .. } | Phase::Learned(_) => true,
-                },
-                Message::Nack { .. } => {
-                    !matches!(proposer.phase, Phase::Preparing { .. } | Phase::Proposing { .. })
-                }
-            },
+            State::Proposer(proposer) => is_spent(proposer, from, message),
         }
     }
 
@@ -376,25 +355,29 @@ impl Paxos {
             Phase::Preparing { promised, highest } => {
                 let Err(index) = promised.binary_search(&from) else { return };
                 promised.insert(index, from);
+
                 let mut top = (*highest).max(reported);
                 if self.bug == Some(Bug::AnyAccepted) && top != reported.or(*highest) {
                     out.mark(Bug::AnyAccepted.name());
                     top = reported.or(*highest);
                 }
                 *highest = top;
+
                 if self.is_quorum(&self.phases.prepare, promised, out) {
                     let value = self.value_for(proposer.own, top, out);
                     self.propose(proposer, value, top.is_some(), out);
                 }
             }
+
             Phase::Proposing { value, .. } if self.bug == Some(Bug::Rephase2) => {
-                if let Some(Vote { value: newer, .. }) =
-                    reported.filter(|vote| vote.value != *value)
+                if let Some(Vote { value: newer, .. }) = reported
+                    && newer != *value
                 {
                     out.mark(Bug::Rephase2.name());
                     self.propose(proposer, newer, true, out);
                 }
             }
+
             // Promises beyond the quorum have no effect.
             Phase::Proposing { .. } | Phase::Idle | Phase::Refused { .. } | Phase::Learned(_) => {}
         }
@@ -468,5 +451,28 @@ impl Paxos {
         for acceptor in (0..self.phases.accept.size()).map(NodeId) {
             out.send(acceptor, message);
         }
+    }
+}
+
+/// Returns whether `message` is a response that `proposer` no longer needs, or has counted.
+fn is_spent(proposer: &Proposer, from: NodeId, message: &Message) -> bool {
+    let ballot = match *message {
+        Message::Promise { ballot, .. }
+        | Message::Accepted { ballot }
+        | Message::Nack { ballot, .. } => ballot,
+        Message::Prepare { .. } | Message::Accept { .. } => return false,
+    };
+    if ballot != proposer.ballot {
+        return ballot < proposer.ballot;
+    }
+
+    match (&proposer.phase, message) {
+        (Phase::Preparing { promised, .. }, Message::Promise { .. }) => promised.contains(&from),
+        (Phase::Proposing { accepted, .. }, Message::Accepted { .. }) => accepted.contains(&from),
+        // Phase 1 already has its quorum.
+        (Phase::Proposing { .. }, Message::Promise { .. }) => true,
+        // A nack still ends the ballot, and an early acceptance counts in phase 2.
+        (Phase::Preparing { .. } | Phase::Proposing { .. }, _) => false,
+        (Phase::Idle | Phase::Refused { .. } | Phase::Learned(_), _) => true,
     }
 }

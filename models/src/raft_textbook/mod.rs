@@ -258,6 +258,8 @@ impl Protocol for RaftTextbook {
         | Message::Append { term, .. }
         | Message::Appended { term, .. }
         | Message::Rejected { term }) = message;
+
+        // Any message of a later term makes its receiver a follower of that term.
         if term > server.term {
             if server.leads() {
                 reset_election_timer(out);
@@ -266,6 +268,7 @@ impl Protocol for RaftTextbook {
             server.voted_for = None;
             server.role = Role::Follower;
         }
+
         let is_stale = term < server.term;
         let term = server.term;
         match message {
@@ -274,6 +277,7 @@ impl Protocol for RaftTextbook {
                     !is_stale && self.grant_vote(server, from, (last_term, last_index), out);
                 out.send(from, Message::Vote { term, granted });
             }
+
             Message::Append { .. } if is_stale => out.send(from, Message::Rejected { term }),
             Message::Append { prev_index, prev_term, entries, commit, .. } => {
                 reset_election_timer(out);
@@ -281,10 +285,12 @@ impl Protocol for RaftTextbook {
                 let answer = self.append(server, (prev_term, prev_index), &entries, commit, out);
                 out.send(from, answer);
             }
+
             Message::Vote { granted: true, .. } if !is_stale => self.count_vote(server, from, out),
             Message::Appended { matched, .. } if !is_stale => {
                 server.on_appended(from, matched, out)
             }
+            // These responses are stale, or matter only for their term.
             Message::Vote { .. } | Message::Appended { .. } | Message::Rejected { .. } => {}
         }
     }

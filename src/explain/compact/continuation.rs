@@ -6,7 +6,7 @@ use crate::explain::described::{StepValues, Wording};
 use crate::explain::label::{StepLabel, subject};
 use crate::explain::rendered::{Ending, RenderedStep, RenderedTrace, Sent};
 use crate::protocol::{ClientId, Occurrence};
-use crate::system::convergence::{ConvergenceCheck, receivers};
+use crate::system::convergence::{ConvergenceCheck, HandledStep, receivers};
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep, AnyWorld};
 use crate::util::shape::simplified_debug;
 use crate::util::words::pluralize;
@@ -28,6 +28,7 @@ pub(super) fn append_continuation(
         return;
     };
     let Some(failure) = check.failure(scenario, &world.nodes, receivers(world)) else { return };
+
     let record = |limit| check.record((&failure.case, &failure), &world.nodes, limit);
     let mut run = record(SHOWN_STEPS);
     if run.has_panicked && run.steps > SHOWN_STEPS {
@@ -46,60 +47,10 @@ pub(super) fn append_continuation(
         }
     }
     trace.remarks.push((start, remark));
-    for handled in &run.first {
-        let (act, from, fired) = match &handled.occurrence {
-            Occurrence::Message { from, message } => (
-                AnyAct::Deliver { from: *from, message: message.clone() },
-                Some(from.index()),
-                None,
-            ),
-            Occurrence::Timeout(timer) => (AnyAct::Timeout(timer.clone()), None, Some(timer)),
-            // A failure detector sends it, and no client is shown.
-            Occurrence::Input(input) => {
-                (AnyAct::Input { client: ClientId::default(), input: input.clone() }, None, None)
-            }
-            _ => (AnyAct::Restart, None, None),
-        };
-        let (kind, subject) = subject(scenario, Some(&handled.before), &act);
-        let sends = handled.sends.iter().map(|(to, message)| Sent {
-            to: to.index(),
-            message: simplified_debug(message),
-            ends: Vec::new(),
-        });
-        let nodes = (&*handled.before, &*handled.after);
-        let mut diffs = state_changes(&mut None, None, nodes, MAX_VALUE_LEN);
-        diffs.extend(timer_changes(scenario, nodes, fired));
-        let label = StepLabel::new(scenario, &AnyStep::new(handled.node, act.clone()), kind, None);
-        let mut step = RenderedStep {
-            from,
-            sends: sends.collect(),
-            events: handled.events.iter().map(simplified_debug).collect(),
-            diffs,
-            ..RenderedStep::new(trace.steps.len() + 1, handled.node.index(), kind, subject, label)
-        };
-        let [old, new] =
-            [&handled.before, &handled.after].map(|node| wording.view(scenario, step.node, node));
-        let views = old.as_ref().zip(new.as_ref());
-        let values = StepValues {
-            act: &act,
-            views,
-            has_clock: handled.after.clock.is_some(),
-            sends: &handled.sends,
-            events: &handled.events,
-        };
-        wording.rewrite(scenario, &mut step, &values, MAX_VALUE_LEN);
-        step.finish(scenario);
 
-        let mut senders =
-            trace.steps[start..].iter_mut().filter(|earlier| Some(earlier.node) == from);
-        let is_own = |sent: &&mut Sent| {
-            sent.to == step.node && sent.message == step.subject && sent.ends.is_empty()
-        };
-        let origin = senders.find_map(|it| Some((it.number, it.sends.iter_mut().find(is_own)?)));
-        if let Some((number, sent)) = origin {
-            step.sent_at = Some(number);
-            sent.ends.push(step.number);
-        }
+    for handled in &run.first {
+        let mut step = render_step(scenario, handled, trace.steps.len() + 1, wording);
+        link_to_sender(&mut step, &mut trace.steps[start..]);
         trace.steps.push(step);
     }
 
@@ -113,6 +64,7 @@ pub(super) fn append_continuation(
         }
         return;
     }
+
     let end = match run.steps - run.first.len() {
         0 => format!("no further step completes within {}", check.rules.within),
         more => {
@@ -120,4 +72,72 @@ pub(super) fn append_continuation(
         }
     };
     trace.remarks.push((trace.steps.len(), end));
+}
+
+/// Renders a step of the continuation, which has `number` in the whole trace.
+#[inline]
+fn render_step(
+    scenario: &AnyScenario,
+    handled: &HandledStep,
+    number: usize,
+    wording: Wording<'_>,
+) -> RenderedStep {
+    let (act, from, fired) = match &handled.occurrence {
+        Occurrence::Message { from, message } => {
+            (AnyAct::Deliver { from: *from, message: message.clone() }, Some(from.index()), None)
+        }
+        Occurrence::Timeout(timer) => (AnyAct::Timeout(timer.clone()), None, Some(timer)),
+        // A failure detector sends it, and no client is shown.
+        Occurrence::Input(input) => {
+            (AnyAct::Input { client: ClientId::default(), input: input.clone() }, None, None)
+        }
+        _ => (AnyAct::Restart, None, None),
+    };
+
+    let (kind, subject) = subject(scenario, Some(&handled.before), &act);
+    let sends = handled.sends.iter().map(|(to, message)| Sent {
+        to: to.index(),
+        message: simplified_debug(message),
+        ends: Vec::new(),
+    });
+    let nodes = (&*handled.before, &*handled.after);
+    let mut diffs = state_changes(&mut None, None, nodes, MAX_VALUE_LEN);
+    diffs.extend(timer_changes(scenario, nodes, fired));
+    let label = StepLabel::new(scenario, &AnyStep::new(handled.node, act.clone()), kind, None);
+    let mut step = RenderedStep {
+        from,
+        sends: sends.collect(),
+        events: handled.events.iter().map(simplified_debug).collect(),
+        diffs,
+        ..RenderedStep::new(number, handled.node.index(), kind, subject, label)
+    };
+
+    let [old, new] =
+        [&handled.before, &handled.after].map(|node| wording.view(scenario, step.node, node));
+    let views = old.as_ref().zip(new.as_ref());
+    let values = StepValues {
+        act: &act,
+        views,
+        has_clock: handled.after.clock.is_some(),
+        sends: &handled.sends,
+        events: &handled.events,
+    };
+    wording.rewrite(scenario, &mut step, &values, MAX_VALUE_LEN);
+    step.finish(scenario);
+    step
+}
+
+/// Connects a delivery with the first of the `earlier` steps whose equal message is still in flight.
+#[inline]
+fn link_to_sender(step: &mut RenderedStep, earlier: &mut [RenderedStep]) {
+    let mut senders = earlier.iter_mut().filter(|sender| Some(sender.node) == step.from);
+    let is_own = |sent: &&mut Sent| {
+        sent.to == step.node && sent.message == step.subject && sent.ends.is_empty()
+    };
+
+    let origin = senders.find_map(|it| Some((it.number, it.sends.iter_mut().find(is_own)?)));
+    if let Some((number, sent)) = origin {
+        step.sent_at = Some(number);
+        sent.ends.push(step.number);
+    }
 }
