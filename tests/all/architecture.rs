@@ -1,8 +1,11 @@
 //! Checks the boundaries that ARCHITECTURE.md describes, by searching the sources.
 
 use std::collections::BTreeSet;
+use std::error::Error;
 use std::path::{Path, PathBuf};
 
+use splitbrain::Span;
+use splitbrain::explore::Fingerprint;
 use test_support::files::{files_below, read_text, with_slashes};
 
 use super::REPOSITORY;
@@ -390,6 +393,23 @@ fn no_public_function_of_the_engine_returns_a_string_as_its_error() {
         }
     }
     assert_eq!(found, [""; 0]);
+}
+
+#[test]
+fn a_question_mark_converts_an_error_to_a_string_or_a_box() {
+    fn messages<E: Error + Send + Sync + 'static>(fail: impl Fn() -> Result<(), E>) -> [String; 2]
+    where
+        String: From<E>,
+    {
+        let as_string = || -> Result<(), String> { Ok(fail()?) };
+        let as_box = || -> Result<(), Box<dyn Error + Send + Sync>> { Ok(fail()?) };
+        [as_string().unwrap_err(), as_box().unwrap_err().to_string()]
+    }
+
+    let expected = "fingerprints have 64 bits or 128, not 7";
+    assert_eq!(messages(|| Fingerprint::of(7).map(drop)), [expected; 2]);
+    let [string, boxed] = messages(|| "soon".parse::<Span>().map(drop));
+    assert!(string == boxed && string.starts_with("write a number and a unit"), "{string}");
 }
 
 #[test]

@@ -64,7 +64,7 @@ fn a_search_of_the_page_that_finds_nothing_states_its_bounds() {
         let request = Request { scenario: "election".to_string(), bug, ..Request::default() };
         let play = raft.play(&request).expect("a scenario");
         let found = play.find("", "log-matching", &Limits::default(), &mut NoObserver);
-        let reason = found.expect_err("no log has an entry");
+        let reason = found.expect_err("no log has an entry").to_string();
         for bound in raft.bounds(&request, Engine::Explore).expect("a scenario") {
             assert!(reason.contains(&format!("{bound:#}")), "{reason}");
         }

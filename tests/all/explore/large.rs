@@ -234,7 +234,7 @@ fn the_checkpoint_of_another_search_is_refused() {
         let before = contents(folder.path());
         let error = explore(scenario, limits, &mut NoObserver).expect_err("it is refused");
         assert!(contents(folder.path()) == before, "{error}");
-        error
+        error.to_string()
     };
     // The value after a key of `search.txt` may be a hash.
     let pin_up_to = |key: &str, error: String| pin(error.split_once(key).expect(&error).0);
@@ -260,7 +260,7 @@ fn workers_with_different_searches_are_refused() {
         explore(&counting(2 + me), limits, observer).expect_err("they differ")
     };
     let error = with_workers(2, &search, &Limits::default(), &mut NoObserver);
-    pin(error.split(':').next().expect("a message"));
+    pin(error.to_string().split(':').next().expect("a message"));
 }
 
 #[cfg(target_os = "linux")]

@@ -216,7 +216,7 @@ fn a_campaign_that_was_not_fitted_continues_only_unfitted() {
     let saved = saver.state();
     let resumed = Campaign { from: Some(Box::new(saved)), ..Campaign::new(8, 1) };
     let error = simulate::simulate(&scenario, &resumed, &mut NoObserver).expect_err("a refusal");
-    assert!(error.contains("gave a different result"), "{error}");
+    assert!(error.to_string().contains("gave a different result"), "{error}");
     let continued = run_campaign(&earlier, &resumed);
     assert_eq!(continued.untested, run_campaign(&earlier, &Campaign::new(8, 1)).untested);
     assert!(continued.marks.is_empty());

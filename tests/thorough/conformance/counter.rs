@@ -68,7 +68,7 @@ fn validate(lines: &[&str], sum: u8) -> Result<LogReport, String> {
     let scenario = Scenario::new("counter", Counter, 2)
         .client([(To::Node(NodeId(0)), Request::Increment)])
         .faults(Faults { crashes: 1, restarts: 1, ..Faults::NONE });
-    check_log(&scenario, &Log::new("log", text).always("all"), &mut |_, _| None)
+    Ok(check_log(&scenario, &Log::new("log", text).always("all"), &mut |_, _| None)?)
 }
 
 /// Asserts that the lines give this sum and not the next, and returns the notes.

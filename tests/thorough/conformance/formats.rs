@@ -13,7 +13,7 @@ const ELECTION: &str = include_str!("../../../docs/logs/election.jsonl");
 fn validate(log: Log) -> Result<LogReport, String> {
     let scenario =
         build(&RaftTextbookModel, "storm", None, &Default::default()).expect("it is listed");
-    check_log(&scenario, &log.always("receive,timeout,input,send"), &mut |_, _| None)
+    Ok(check_log(&scenario, &log.always("receive,timeout,input,send"), &mut |_, _| None)?)
 }
 
 /// Returns the fields that were ignored.

@@ -19,7 +19,7 @@ const ELECTED: &str = r#"{"node":"n2","life":"start"}
 "#;
 
 fn validate(log: Log) -> Result<LogReport, String> {
-    check_log(&raft("storm", None), &log, &mut |_, _| None)
+    Ok(check_log(&raft("storm", None), &log, &mut |_, _| None)?)
 }
 
 /// Returns the log with `old` replaced by `new`.

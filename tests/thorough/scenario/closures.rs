@@ -158,7 +158,7 @@ fn stateless() -> [Scenario<Counter>; 4] {
 }
 
 fn search<P: Protocol>(scenario: &Scenario<P>, limits: &Limits) -> Result<Verdict, String> {
-    explore(scenario, limits, &mut NoObserver).map(|explored| explored.verdict)
+    Ok(explore(scenario, limits, &mut NoObserver)?.verdict)
 }
 
 /// Saves a campaign of two runs of `before`, and resumes it with `after`, up to `runs` runs.
@@ -170,7 +170,7 @@ fn resume<P: Protocol>(
     let mut saver = Saver::default();
     simulate(before, &Campaign::new(2, 1), &mut saver).expect("a valid scenario");
     let campaign = Campaign { from: Some(Box::new(saver.state())), ..Campaign::new(runs, 1) };
-    simulate(after, &campaign, &mut NoObserver).map(|simulated| simulated.verdict)
+    Ok(simulate(after, &campaign, &mut NoObserver)?.verdict)
 }
 
 #[track_caller]

@@ -374,7 +374,7 @@ fn a_campaign_of_another_revision_is_not_continued() {
     assert_eq!(resume(saver.state()), Ok(9));
     for revision in [CampaignState::REVISION - 1, CampaignState::REVISION + 1] {
         let other = CampaignState { revision, release: "7.8.9".to_string(), ..saver.state() };
-        assert_eq!(resume(other.clone()).err(), other.revision_conflict());
+        assert_eq!(resume(other.clone()).err().map(String::from), other.revision_conflict());
         pin(&resume(other).unwrap_err());
     }
 }

@@ -258,7 +258,7 @@ fn a_plan_that_does_not_fit_the_scenario_is_refused_with_its_line() {
         assert_eq!(plan.validate_for(scenario).expect_err("it does not fit").why, error.why);
         let campaign = Campaign { plans: Plans::Given(Box::new(plan)), ..Campaign::new(1, 1) };
         let refused = simulate(scenario, &campaign, &mut NoObserver).expect_err("the same");
-        assert!(refused.contains(&error.why), "{refused}");
+        assert!(refused.to_string().contains(&error.why), "{refused}");
     }
     for text in [fault("{ crash = \"n0\" }"), lossy(), network("\"ring\"", "")] {
         assert!(Plan::from_toml_for(&text, &scenario).is_ok(), "{text}");

@@ -81,9 +81,11 @@ fn an_unknown_invariant_name_does_not_pass() {
     let only = Some("one-leeder".to_string());
     let limits = Limits { only: only.clone(), ..Limits::default() };
     let campaign = Campaign { only, ..Campaign::new(1, 1) };
-    assert_eq!(explore(&scenario(2), &limits, &mut NoObserver).expect_err("no name"), message);
-    let refused = simulate(&scenario(2), &campaign, &mut NoObserver);
-    assert_eq!(refused.expect_err("no name"), message);
+    let refused = explore(&scenario(2), &limits, &mut NoObserver).expect_err("no name");
+    assert!(matches!(refused, splitbrain::explore::ExploreError::InvalidOptions(_)), "{refused:?}");
+    assert_eq!(refused.to_string(), message);
+    let refused = simulate(&scenario(2), &campaign, &mut NoObserver).expect_err("no name");
+    assert_eq!(refused, splitbrain::simulate::SimulateError::UnknownProperty(message));
 }
 
 /// A protocol that sets a timer but has no timeout handler.

@@ -51,7 +51,7 @@ impl Interrupted {
         let scenario =
             counting(2).invariant(low).invariant(Invariant::nodes("any", "", |_, _| Ok(())));
         let limits = Limits { all_invariants: true, ..checkpoint_in(self.folder.path()) };
-        explore(&scenario, &limits, observer).map(|explored| explored.states)
+        Ok(explore(&scenario, &limits, observer)?.states)
     }
 
     /// Resumes from `records`, and returns the number of states. An error must leave the files
