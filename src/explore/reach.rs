@@ -54,7 +54,10 @@ pub(crate) fn with_goal_as_invariant(
     Ok(derived)
 }
 
-fn find_goal<'s>(scenario: &'s AnyScenario, name: &str) -> Result<&'s Goal<AnyProtocol>, ReachError> {
+fn find_goal<'s>(
+    scenario: &'s AnyScenario,
+    name: &str,
+) -> Result<&'s Goal<AnyProtocol>, ReachError> {
     scenario.goals.iter().find(|goal| goal.name == name).ok_or_else(|| {
         let names = Vec::from_iter(scenario.goals.iter().map(|goal| goal.name));
         ReachError::UnknownGoal(format!("it has no goal `{name}`; {}", choose_among(&names, name)))

@@ -138,6 +138,17 @@ struct Case<'c, S> {
     results: &'c mut RecoveryResults,
 }
 
+/// How the searches of one case have ended.
+struct Decision {
+    result: RecoveryResult,
+    /// The counterexample of a failure, if a replay has confirmed it.
+    witness: Option<Witness>,
+    /// Whether a run may have needed drift, so that the exact delays had to decide.
+    has_drifted: bool,
+    /// Whether a limit or the observer has ended a search.
+    is_stopped: bool,
+}
+
 impl<'a, S: Search<'a>> Case<'_, S> {
     /// Checks the invariant under one combination of cuts. Returns the most timeouts that recovery
     /// takes, or adds to the results why it does not pass.
@@ -146,47 +157,10 @@ impl<'a, S: Search<'a>> Case<'_, S> {
         let name = invariant.name;
         let batching = Batching { threads: limits.threads, is_forced: limits.force_parallel };
         let mut recovery = Recovery::new(scenario, invariant, cuts).in_batches(batching);
-        let origins = |visit: &mut OriginVisitor<'_>| search.for_each_world(visit);
         let witnesses = Witnesses { scenario, search, prefix, invariant };
-        let mut is_stopped = false;
-        // Whether a run may have needed drift, so that the exact delays must decide.
-        let mut has_drifted = false;
-        let mut witness = None;
-        let result = loop {
-            let main = RecoverySize { states: search.states(), bytes: search.bytes() };
-            let mut limit = limit_callback(name, main, limits, &mut self.results.stop, observer);
-            let limit = &mut |size| limit(size).inspect(|_| is_stopped = true);
-            let result = match has_drifted {
-                true => recovery.check_with_delays(&origins, limit),
-                false => recovery.check(main.states, &origins, limit),
-            };
+        let Decision { result, mut witness, has_drifted, is_stopped } =
+            self.decide(&mut recovery, cuts, observer)?;
 
-            // A counterexample is real whatever the reductions assumed. A pass needs them proved.
-            let may_drift = recovery.has_ignored_drift();
-            let is_suspect = match result {
-                RecoveryResult::Within(_) => {
-                    search.prove_recovery_symmetric(&mut recovery)?;
-                    if recovery.flushed_soundly() {
-                        break result;
-                    }
-                    continue;
-                }
-                RecoveryResult::Fails(start) => {
-                    witness = witnesses.witness(&mut recovery, start)?;
-                    may_drift && witness.is_none()
-                }
-                RecoveryResult::Undecided { origin, .. } => {
-                    may_drift
-                        && Recovery::new(scenario, invariant, cuts)
-                            .is_decided_by_delays(Origin::State(&witnesses.state(origin)))
-                }
-                RecoveryResult::Unknown(_) => false,
-            };
-            if !is_suspect {
-                break result;
-            }
-            has_drifted = true;
-        };
         if matches!(result, RecoveryResult::Within(_))
             && let Some(step) = recovery.parts().nondeterministic_step()
         {
@@ -203,6 +177,7 @@ impl<'a, S: Search<'a>> Case<'_, S> {
             self.results.needs_order.push(name);
             return Ok(None);
         }
+
         match result {
             RecoveryResult::Within(timeouts) => {
                 self.results.notes.extend(notes(scenario, &mut recovery));
@@ -247,6 +222,59 @@ impl<'a, S: Search<'a>> Case<'_, S> {
             RecoveryResult::Fails(_) => self.add_witness(&mut recovery, witness, cuts),
         }
         Ok(None)
+    }
+
+    /// Searches until a result stands: its reductions are proved, and it does not need timers to drift.
+    fn decide(
+        &mut self,
+        recovery: &mut Recovery<'_>,
+        cuts: Cuts,
+        observer: &mut dyn Observer,
+    ) -> Result<Decision, S::Error> {
+        let Case { scenario, limits, search, prefix, invariant, .. } = *self;
+        let name = invariant.name;
+        let origins = |visit: &mut OriginVisitor<'_>| search.for_each_world(visit);
+        let witnesses = Witnesses { scenario, search, prefix, invariant };
+
+        let mut is_stopped = false;
+        let mut has_drifted = false;
+        let mut witness = None;
+        let result = loop {
+            let main = RecoverySize { states: search.states(), bytes: search.bytes() };
+            let mut limit = limit_callback(name, main, limits, &mut self.results.stop, observer);
+            let limit = &mut |size| limit(size).inspect(|_| is_stopped = true);
+            let result = match has_drifted {
+                true => recovery.check_with_delays(&origins, limit),
+                false => recovery.check(main.states, &origins, limit),
+            };
+
+            // A counterexample is real whatever the reductions assumed. A pass needs them proved.
+            let may_drift = recovery.has_ignored_drift();
+            let is_suspect = match result {
+                RecoveryResult::Within(_) => {
+                    search.prove_recovery_symmetric(recovery)?;
+                    if recovery.flushed_soundly() {
+                        break result;
+                    }
+                    continue;
+                }
+                RecoveryResult::Fails(start) => {
+                    witness = witnesses.witness(recovery, start)?;
+                    may_drift && witness.is_none()
+                }
+                RecoveryResult::Undecided { origin, .. } => {
+                    may_drift
+                        && Recovery::new(scenario, invariant, cuts)
+                            .is_decided_by_delays(Origin::State(&witnesses.state(origin)))
+                }
+                RecoveryResult::Unknown(_) => false,
+            };
+            if !is_suspect {
+                break result;
+            }
+            has_drifted = true;
+        };
+        Ok(Decision { result, witness, has_drifted, is_stopped })
     }
 
     /// Adds the counterexample of a search that has failed, or the reason why there is none.

@@ -6,10 +6,10 @@ use splitbrain_invariants::interrupt::{Interrupt, abandon};
 
 use crate::protocol::Span;
 use crate::recovery::UndecidedTrace;
-use crate::scenario::{InvalidScenario, Violation};
 use crate::scenario::audit::KnownViolation;
 use crate::scenario::facts::TailRuns;
 use crate::scenario::unreplayable::UnreplayableRun;
+use crate::scenario::{InvalidScenario, Violation};
 use crate::simulate::campaign::abandoned::AbandonedRound;
 use crate::simulate::campaign::determinism::run_twice;
 use crate::simulate::campaign::entry::Entry;
