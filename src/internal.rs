@@ -35,7 +35,7 @@ pub use crate::system::explicit;
 pub use crate::testing::profile::profile_advice;
 pub use crate::testing::watch::LimitWatcher;
 pub use crate::util::names::choose_among;
-pub use crate::util::words::{escape_controls, invisible_character, printable};
+pub use crate::util::words::{count, escape_controls, invisible_character, printable, quantity};
 pub use crate::util::{columns, exact, shell};
 
 // For the `play` page.
@@ -43,8 +43,9 @@ pub use crate::play::live::{Action, LiveRun};
 pub use crate::play::long_run::RunWindow;
 pub use crate::play::page::PAGE;
 
-/// The default check.
+/// The request of a check, and the printer of its result.
 pub mod check {
+    pub use crate::catalog::check::{ModelCheck, ModelReport};
     pub use crate::check::*;
 }
 

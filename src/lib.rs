@@ -153,13 +153,14 @@ pub mod explore;
 pub mod shrink;
 
 pub mod counterexample;
+pub mod report;
+
+mod check;
 pub mod play;
 
 pub mod conformance;
-pub mod report;
 
 pub mod catalog;
-mod check;
 
 #[doc(hidden)]
 pub mod internal;

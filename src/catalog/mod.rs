@@ -4,12 +4,14 @@
 //! For a plain list of scenarios, use [`Scenarios`]. For parameters and named bugs,
 //! implement [`Listed`] or [`Model`].
 
-// `any` erases the type of a model, and `operations` implements its commands. `listed` and
+// `any` erases the type of a model, and `operations` implements its commands. `check` gives
+// all its scenarios their turns. `listed` and
 // `scenarios` define models; the bundled ones use `tables` and `building`. `digits` and
 // `list_parameter` encode lists as parameters. `overrides` finds what parameters rule out.
 
 mod any;
 mod building;
+pub(crate) mod check;
 pub(crate) mod digits;
 pub(crate) mod list_parameter;
 mod listed;
@@ -27,6 +29,7 @@ use crate::protocol::{Protocol, Saved};
 use crate::scenario::Scenario;
 use crate::util::lists::collect_by_insert;
 
+pub use crate::check::Engine;
 pub use crate::system::untyped::Adapter;
 pub(crate) use crate::util::names::choose_among;
 pub use any::{AnyModel, Catalog, Error, Request};
@@ -115,17 +118,6 @@ pub struct Parameter {
     pub default: u64,
     /// The allowed values.
     pub range: RangeInclusive<u64>,
-}
-
-/// How `check` checks a scenario.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Engine {
-    /// By exploration, which takes seconds.
-    Explore,
-    /// By exploration, which takes minutes, and only with `check --deep`.
-    ExploreDeep,
-    /// By simulation.
-    Simulate,
 }
 
 /// The catalog entry of a scenario.

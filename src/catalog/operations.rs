@@ -7,6 +7,8 @@ use std::collections::BTreeMap;
 
 use crate::catalog::any::{AnyModel, Error, Request};
 use crate::catalog::{Engine, RequestError, Tables, build_with, resolve};
+use crate::check::report::EngineReport;
+use crate::check::{CheckRequest, run};
 use crate::conformance::{
     GeneratedTests, Log, LogReport, ProgressCallback, check_untyped, generate_untyped,
     untyped_log_of,
@@ -19,7 +21,6 @@ use crate::explain::{CompactDiagram, Timeline};
 use crate::explore::{ExploreOptions, Limits};
 use crate::observer::{NoObserver, Observer};
 use crate::play::Play;
-use crate::report::limitations::simulated_facts;
 use crate::report::{
     CounterexampleReport, ExploreReport, FailureReport, ShrinkReport, SimulateReport,
 };
@@ -327,18 +328,14 @@ pub(super) fn explore(
     observer: &mut dyn Observer,
 ) -> Result<ExploreReport, Error> {
     let scenario = build_requested(model, request)?;
-    let limits = options.limits();
-    let mut explored = options.explore(&scenario, observer).map_err(|reason| {
-        model.prefix_needs(request).map_or(Error::refused(reason), |it| RequestError(it).into())
+    let search = CheckRequest::search(options.clone()).rendering_all(None);
+    let report = run(&scenario, "", &search, observer).map_err(|error| {
+        match model.prefix_needs(request) {
+            Some(needs) => RequestError(needs).into(),
+            None => Error::Scenario(error.to_string()),
+        }
     })?;
-    explored.searched.facts.notes.extend(model.parameter_notes(request, &explored.verdict));
-    if limits.distinct > 1 {
-        explore::add_counterexamples(&scenario, &mut explored, limits, observer)
-            .map_err(Error::refused)?;
-    }
-    let report = ExploreReport::new(&scenario, &mut explored, Given::new(&scenario), observer);
-    let build_system = report.system.clone().only(limits.only.as_deref());
-    Ok(ExploreReport { system: build_system, ..report })
+    Ok(model.with_parameter_notes(request, report).into_explored(search.only.as_deref(), observer))
 }
 
 #[inline]
@@ -351,18 +348,16 @@ pub(super) fn simulate(
     observer: &mut dyn Observer,
 ) -> Result<(SimulateReport, PacedRuns, Facts), Error> {
     let scenario = build_requested(model, request)?;
-    let campaign = &campaign.numbered_for(sampler);
     let render =
         |scenario: &_, failure: &_| Timeline::from_failure(scenario, failure).summary().to_string();
     let preview = Some(Preview { render, shrinks: effort.is_some() });
     let extras = Extras { preview, write_file: Some(write_file), ..Extras::default() };
-    let mut simulated =
-        simulate::campaign::simulate(&scenario, campaign, sampler, extras, observer)
-            .map_err(Error::refused)?;
-    simulated.notes.extend(model.parameter_notes(request, &simulated.verdict));
-    let report =
-        SimulateReport::new(Given::new(&scenario), campaign, &mut simulated, effort, observer);
-    Ok((report, simulated.paced, simulated_facts(&scenario, campaign, &simulated)))
+
+    let campaign = campaign.numbered_for(sampler);
+    let simulation = CheckRequest::simulation(campaign, sampler, extras).rendering_all(effort);
+    let report = run(&scenario, "", &simulation, observer);
+    let report = report.map_err(|error| Error::Scenario(error.to_string()))?;
+    Ok(model.with_parameter_notes(request, report).into_simulated())
 }
 
 /// Returns the text of the counterexample of a failed run, without shrinking it.
@@ -388,8 +383,9 @@ pub(super) fn report_saved(
         .as_deref()
         .ok_or_else(|| Error::Scenario("the campaign has no saved results".into()))?;
     let saved = simulate::campaign::totals::from_saved(&scenario, campaign, results, reason);
-    let saved = &mut saved.map_err(Error::Scenario)?;
-    let report = SimulateReport::new(Given::new(&scenario), campaign, saved, None, observer);
+    let report = EngineReport::of_simulation(&scenario, campaign, saved.map_err(Error::Scenario)?);
+    let (report, paced, facts) = report.finish(&CheckRequest::default(), observer).into_simulated();
+
     let mut failures = results.kept.iter().map(|kept| {
         let report = FailureReport::from_saved(&scenario, campaign.seed, kept);
         // If the model has changed, the steps may no longer load or fail.
@@ -398,11 +394,10 @@ pub(super) fn report_saved(
         let report = FailureReport { steps: file.steps_taken(), ..report };
         let given = Given::as_in(&file, &scenario);
         let finished = finish_file(file, given, effort, observer).ok();
-        report.with_counterexample(finished, observer)
+        report.with_counterexample(finished.as_ref(), observer)
     });
     let (failure, other_failures) = (failures.next(), failures.collect());
-    let facts = simulated_facts(&scenario, campaign, saved);
-    Ok((SimulateReport { failure, other_failures, ..report }, saved.paced, facts))
+    Ok((SimulateReport { failure, other_failures, ..report }, paced, facts))
 }
 
 #[inline]

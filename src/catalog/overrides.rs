@@ -2,7 +2,6 @@
 
 use crate::catalog::{AnyModel, Parameter, Request};
 use crate::scenario::facts::Note;
-use crate::scenario::verdict::Verdict;
 use crate::system::replay::prefix;
 use crate::system::untyped::AnyScenario;
 
@@ -100,14 +99,6 @@ impl dyn AnyModel + '_ {
         }
         notes.extend(lost.into_note(None));
         notes
-    }
-
-    /// Returns the notes on the parameters of a check. They do not qualify a violation.
-    pub(crate) fn parameter_notes(&self, request: &Request, verdict: &Verdict) -> Vec<Note> {
-        match verdict {
-            Verdict::Violated { .. } => Vec::new(),
-            _ => self.ruled_out(request),
-        }
     }
 
     /// If the scenario's prefix fails only because of the parameters of `request`, returns a

@@ -36,15 +36,21 @@ impl CheckState {
         }
     }
 
+    /// Says what keeps growing, and as which steps repeat.
+    pub(super) fn growth(&self) -> Vec<String> {
+        let mut sentences = Vec::new();
+        for (cause, what) in self.diagnosis.iter().flat_map(|diagnosis| &diagnosis.growing) {
+            sentences.push(format!("{} {}", keep_growing(what), cause.describe(&self.scenario)));
+        }
+        sentences
+    }
+
     /// Adds what grows, and what the searches within narrower bounds have shown.
     fn add_climb_findings(&self, climb: &Climb, facts: &mut Facts) {
-        for (cause, what) in self.diagnosis.iter().flat_map(|diagnosis| &diagnosis.growing) {
-            let cause = cause.describe(&self.scenario);
-            facts.notes.push(Note::Other(format!("{} {cause}", keep_growing(what))));
-        }
+        facts.notes.extend(self.growth().into_iter().map(Note::Detail));
 
         facts.proved_bounds = climb.chosen().map(|probe| climb.added(probe).bounds).collect();
-        facts.notes.extend(self.proofs_note(climb).map(Note::Other));
+        facts.notes.extend(self.proofs_note(climb).map(Note::Detail));
         if let Some(probe) = climb.undecided() {
             let search = search_within(&climb.added(probe).bounds);
             facts.notes.push(Note::Other(format!("{search} is undecided")));
@@ -104,7 +110,7 @@ impl CheckState {
     }
 
     /// Lists the chosen bounds within which any invariant is proved.
-    pub(super) fn proofs_note(&self, climb: &Climb) -> Option<String> {
+    fn proofs_note(&self, climb: &Climb) -> Option<String> {
         let invariants = &self.scenario.invariants;
         let describe = |probe: &Probe| {
             let open = invariants.iter().filter(|invariant| !self.proves_within(probe, invariant));

@@ -9,16 +9,13 @@ use crate::scenario::{Bound, Faults, TimerBound, TimerRule, Timers};
 use crate::system::untyped::{AnyAct, AnyScenario, AnyTimerRule};
 use crate::util::function_id::{FunctionId, UserFn};
 use crate::util::lists::distinct;
-use crate::util::words::to_strings;
+use crate::util::words::{pluralize, to_strings};
 
 /// A count for each [`Kind`].
 pub(super) type Counts = Vec<u16>;
 
 /// The count that adds no bound.
 pub(super) const ANY: u16 = Faults::ANY;
-
-/// The name of the bound on forgeries.
-pub(super) const FORGERIES: &str = "lies";
 
 /// The steps of a depth bound, for each unit of its count. Most bugs need more than ten.
 const DEPTH_UNIT: u32 = 12;
@@ -179,6 +176,26 @@ impl BoundSpace {
         })
     }
 
+    /// Names what these counts allow less often than the scenario does: `at most 1 drop, 2 Poll timeouts`.
+    pub(super) fn limited(&self, counts: &Counts, cut: &BTreeSet<Bound>) -> Option<String> {
+        let mut parts = Vec::new();
+        for (index, (kind, &count)) in self.kinds.iter().zip(counts).enumerate() {
+            let is_narrower = (1..self.max(index)).contains(&count);
+            parts.push(match kind {
+                Kind::Timers(_) if !cut.contains(&self.rule(index)) => continue,
+                Kind::Timers(Driver::Forgeries) => pluralize(count, "forged message"),
+                _ if !is_narrower => continue,
+                Kind::Timers(Driver::Timer(name)) => pluralize(count, &format!("{name} timeout")),
+                Kind::Timers(_) => pluralize(count, "timeout"),
+                Kind::Crashes => Faults { crashes: count, ..Faults::NONE }.to_string(),
+                Kind::Drops => pluralize(count, "drop"),
+                Kind::Duplicates => pluralize(count, "duplicate"),
+                Kind::Depth => pluralize(DEPTH_UNIT * u32::from(count), "step"),
+            });
+        }
+        (!parts.is_empty()).then(|| format!("at most {}", parts.join(", ")))
+    }
+
     pub(super) fn bounded(&self, counts: &Counts) -> AnyScenario {
         let mut scenario = self.scenario.clone();
         for (kind, &count) in self.kinds.iter().zip(counts) {
@@ -210,7 +227,7 @@ impl BoundSpace {
     fn timer_rule(&self, driver: &Driver, count: u16) -> AnyTimerRule {
         let name = match driver {
             Driver::Timer(variant) => format!("{variant} timeouts"),
-            Driver::Forgeries => FORGERIES.to_string(),
+            Driver::Forgeries => "lies".to_string(),
             _ => "timeouts".to_string(),
         };
         let (driver, scenario) = (driver.clone(), self.scenario.clone());

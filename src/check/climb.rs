@@ -12,15 +12,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::check::CheckRequest;
-use crate::check::bounds::{ANY, BoundSpace, Counts, FORGERIES, Kind};
+use crate::check::bounds::{ANY, BoundSpace, Counts, Kind};
 use crate::check::jobs::Basis;
 use crate::check::search::{Search, is_stop};
 use crate::explore::Exploration;
 use crate::observer::{LimitReached, Observer};
 use crate::report::Assumption;
 use crate::scenario::verdict::Omission;
-use crate::scenario::{Faults, TimerBound};
-use crate::util::words::to_strings;
 
 /// The counts that are tried.
 const LADDER: [u16; 14] = [1, 2, 3, 4, 6, 8, 12, 16, 24, 32, 48, 64, 96, 128];
@@ -145,15 +143,12 @@ impl Climb {
 
     /// Describes the added bounds of a search. What they leave out altogether comes first.
     pub(super) fn describe(&self, probe: &Probe) -> String {
-        let mut bounds = self.added(probe).bounds;
-        bounds.retain(|bound| match bound {
-            Assumption::Timer { name, bound: TimerBound::Times(0), .. } => name == FORGERIES,
-            Assumption::Faults { budget: Faults::NONE, .. } => false,
-            Assumption::AtMost { max: 0, .. } => false,
-            _ => true,
-        });
-        let left_out = self.space.left_out(&probe.counts, &probe.result().cut);
-        Vec::from_iter(left_out.into_iter().chain(to_strings(&bounds))).join("; ")
+        let (counts, cut) = (&probe.counts, &probe.result().cut);
+        match (self.space.left_out(counts, cut), self.space.limited(counts, cut)) {
+            (Some(left_out), Some(limited)) => format!("{left_out}, and {limited}"),
+            (Some(bounds), None) | (None, Some(bounds)) => bounds,
+            (None, None) => "bounds that the check chose".to_string(),
+        }
     }
 
     /// Returns the bounds of a search that are not the scenario's own.

@@ -1,15 +1,11 @@
-//! The report of a check, after its failure has been confirmed and shrunk.
+//! The reports that the check of a fix adds up.
 
+use crate::check::CheckReport;
 use crate::check::gaps::Gaps;
-use crate::check::report::{CheckSize, Finding, Report};
-use crate::check::{CheckError, CheckRequest, check_scenario};
-use crate::counterexample::findings::{finish_search, finish_simulation};
-use crate::counterexample::finish::{Finished, Given, Shrinking};
-use crate::observer::Observer;
+use crate::check::report::{CheckSize, Finding};
+use crate::counterexample::finish::Finished;
 use crate::scenario::facts::{Facts, StopReason};
 use crate::scenario::verdict::{Evidence, Omission};
-use crate::shrink::Effort;
-use crate::system::untyped::AnyScenario;
 
 #[derive(Default)]
 pub(super) struct Confirmed {
@@ -23,69 +19,25 @@ pub(super) struct Confirmed {
     pub(super) sampled: CheckSize,
 }
 
-/// Checks a scenario, including the short checks that follow a pass, and finishes its failure.
-#[inline]
-pub(super) fn check_and_confirm(
-    scenario: AnyScenario,
-    timer_type: &'static str,
-    request: CheckRequest,
-    observer: &mut dyn Observer,
-) -> Result<Confirmed, CheckError> {
-    let report = check_scenario(scenario, timer_type, request.clone(), observer)?;
-    let pass = report.pass();
-    let mut confirmed = report.confirm(&request, observer);
-
-    if request.engine.is_none()
-        && request.warnings.short_checks
-        && confirmed.has_no_violation()
-        && let Some(found) = pass.warnings(timer_type, &request, observer).violation
-    {
-        let (scenario, file) = (*found).clone();
-        let (before, shrinking) = (file.steps_taken(), Shrinking::default());
-        let found = Finished { scenario, file, before, shrinking };
-        confirmed.evidence.violation = Some(found.violation());
-        confirmed.counterexample = Some(found);
-    }
-    Ok(confirmed)
-}
-
-impl Report {
-    #[inline]
-    fn confirm(self, request: &CheckRequest, observer: &mut dyn Observer) -> Confirmed {
-        let Report { simulation, effort_to_find, mut gaps, .. } = self;
-        let given = Given { simulation, effort_to_find, ..request.given(&self.declared) };
-        let (counterexample, mut evidence, facts, states) = match self.finding {
-            Finding::Explored(mut explored) => {
-                let found = finish_search(&mut explored, &self.scenario, given, 1, observer).pop();
-                (found, explored.evidence, explored.searched.facts, explored.states as u64)
-            }
-            Finding::Simulated(campaign, mut simulated) => {
-                let (plans, effort) = (&campaign.plans, Some(Effort::default()));
-                let found = finish_simulation(&mut simulated, plans, given, effort, observer);
-                gaps.omitted.clone_from(&simulated.evidence.omitted);
-                gaps.missed_goals.clone_from(&simulated.evidence.unreached);
-                (found, simulated.evidence, Facts::default(), 0)
-            }
-            Finding::Unfinished(_) => unreachable!("only the search of a model continues"),
-        };
-
-        evidence.violation =
-            counterexample.as_ref().map(Finished::violation).or(evidence.violation);
-        let is_refusal = |omission: &&Omission| matches!(omission, Omission::Unconfirmed { .. });
-        gaps.omitted.splice(..0, evidence.omitted.iter().filter(is_refusal).cloned());
+impl From<CheckReport> for Confirmed {
+    fn from(report: CheckReport) -> Confirmed {
+        let CheckReport { evidence, mut counterexamples, facts, mut gaps, size, finding, .. } =
+            report;
         if evidence.verdict().holds() {
             gaps = Gaps::default();
+        } else if matches!(finding, Finding::Simulated(..)) {
+            gaps.omitted.clone_from(&evidence.omitted);
+            gaps.missed_goals.clone_from(&evidence.unreached);
         }
 
-        let is_proved = states > 0 && evidence.omitted.is_empty();
         Confirmed {
+            is_proved: size.states > 0 && evidence.omitted.is_empty(),
+            states: size.states as u64,
+            sampled: size,
+            counterexample: counterexamples.pop(),
             evidence,
-            counterexample,
             facts,
             gaps,
-            is_proved,
-            states,
-            sampled: self.sampled,
         }
     }
 }

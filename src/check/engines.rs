@@ -6,7 +6,7 @@ use crate::check::bounds::BoundSpace;
 use crate::check::climb::Climb;
 use crate::check::drivers::{Diagnosis, diagnose};
 use crate::check::jobs::{Basis, Job, Properties, Quota, Runs, Schedule};
-use crate::check::report::{Conclusion, Finding, Report};
+use crate::check::report::{Conclusion, EngineReport, Finding};
 use crate::check::sampling::Sampling;
 use crate::check::scheduler::Round;
 use crate::check::search::Search;
@@ -51,7 +51,7 @@ impl Check {
         &mut self,
         round: Round,
         observer: &mut dyn Observer,
-    ) -> Result<Option<Report>, CheckError> {
+    ) -> Result<Option<EngineReport>, CheckError> {
         let jobs = self.state.schedule.take(round);
         if jobs.is_empty() {
             return Ok(None);
@@ -244,7 +244,7 @@ impl Check {
     /// Stops the engines and returns their report. Only an unfinished declared search can continue.
     ///
     /// A check that has run out of memory has skipped [`Job::ChooseBounds`], and does that here.
-    fn conclude(&mut self, observer: &mut dyn Observer) -> Report {
+    fn conclude(&mut self, observer: &mut dyn Observer) -> EngineReport {
         self.state.sampling.iter_mut().for_each(Sampling::cancel);
         self.state.reducible.iter_mut().for_each(Search::stop);
 

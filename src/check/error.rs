@@ -1,6 +1,5 @@
 //! The errors that keep a check from running.
 
-use crate::catalog;
 use crate::explore::paused::NoThread;
 
 /// Why a check has no report.
@@ -17,10 +16,5 @@ impl CheckError {
     /// Returns the error for a scenario that an engine has refused.
     pub(super) fn refused(reason: impl Into<String>) -> CheckError {
         CheckError::InvalidScenario(reason.into())
-    }
-
-    /// Converts to the error of a catalog, which reports a refused thread as a fault of the scenario.
-    pub(super) fn into_catalog_error(self) -> catalog::Error {
-        catalog::Error::Scenario(self.to_string())
     }
 }

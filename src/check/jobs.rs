@@ -7,8 +7,8 @@
 
 use std::iter::successors;
 
-use crate::catalog::Engine;
 use crate::check::CheckRequest;
+use crate::check::Engine;
 use crate::check::costs::{Costs, RunsAfterProof};
 use crate::check::scheduler::Round;
 use crate::explore::ExploreOptions;

@@ -1,48 +1,54 @@
-//! The default check, behind [`Scenario::check`](crate::Scenario::check), `splitbrain check` and
-//! `check-raft`. Each builds a [`CheckRequest`], gives the scheduler its turns, and prints the report.
+//! The check behind [`Scenario::check`](crate::Scenario::check), `explore` and `simulate`, the commands
+//! and `check-raft`. Each builds a [`CheckRequest`], and gets a `CheckReport`, which `print` words.
 //!
-//! - `model` lists the scenarios of a model, and `scheduler` decides which one has the next turn.
+//! - `run` does that for one scenario, and `scheduler` decides which of several has the next turn.
 //! - `costs` says what the scenario's steps and states cost. `jobs` converts the request into jobs with
 //!   budgets, and `engines` gives them to `search` and `sampling`. `batch` spreads runs over threads,
 //!   and `turn` counts work.
 //! - `drivers` finds what keeps a search from ending, and `climb` then searches within narrower
 //!   `bounds`. `wider` searches a service beyond the bounds of its scheduler.
 //! - `state` holds the engines and their results. Only `engines` changes it.
-//! - `report` says what was found, proved and sampled, `gaps` what was not, and `advice` what to
-//!   try next. `summary` is the short form for a pass, and `error` says why there is no report.
+//! - `report` says what was found, `gaps` what was not covered, and `advice` what to try next.
 //!   `notes` joins the notes of the engines, and `known` the violations that they have set aside.
+//! - `finish` confirms and shrinks a finding, and derives its verdict. `summary` says what that claims,
+//!   and `cause` why it is no pass. `data` converts it for JSON, and `error` says why there is none.
 //! - `warnings` says what the scenario of a pass did not ask.
 //! - `fix` judges whether the violations of saved counterexamples are gone, by `confirmed` reports.
 
 mod advice;
 mod batch;
 mod bounds;
+mod cause;
 mod climb;
 mod confirmed;
 mod costs;
+mod data;
 mod drivers;
 mod engines;
 mod error;
+mod finish;
 pub(crate) mod fix;
 mod gaps;
 mod jobs;
-pub(crate) mod known;
-mod model;
+mod known;
 mod notes;
+pub mod print;
 pub(crate) mod report;
 mod request;
+mod run;
 mod sampling;
-mod scheduler;
+pub(crate) mod scheduler;
 mod search;
 mod state;
 mod suggestion;
-pub(crate) mod summary;
+mod summary;
 mod turn;
 pub(crate) mod warnings;
 mod wider;
 
 pub(crate) use error::CheckError;
-pub use model::{ModelCheck, ModelReport};
-pub use request::CheckRequest;
-pub(crate) use scheduler::check_scenario;
+pub(crate) use finish::CheckReport;
+pub use request::{CheckRequest, Engine};
+pub(crate) use run::run;
+use scheduler::check_scenario;
 pub use warnings::{WarningRequest, Warnings};

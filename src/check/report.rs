@@ -1,20 +1,21 @@
-//! The report of a check: what it found, what it proved and what it sampled.
+//! The report of the engines: what they found, what they proved and what they sampled.
 //!
 //! `engines` chooses one of the findings here, and [`CheckState::report`] completes it. `gaps`
 //! decides whether a result without a proof may pass.
 
 use crate::check::advice::search_within;
 use crate::check::gaps::Gaps;
+use crate::check::jobs::Basis;
 use crate::check::known::Occurrences;
 use crate::check::sampling::Sampling;
 use crate::check::search::{Search, is_stop};
 use crate::check::state::CheckState;
-use crate::check::summary::Summary;
 use crate::check::turn::OUT_OF_BUDGET;
 use crate::explore::Exploration;
 use crate::observer::Observer;
 use crate::scenario::facts::{Facts, Note, PropertyStatus, UndecidedRun};
 use crate::scenario::failure::needs::SimulationSetting;
+use crate::scenario::summary::Summary;
 use crate::scenario::verdict::{Evidence, Omission, Verdict};
 use crate::simulate::campaign::sampled_properties;
 use crate::simulate::{Campaign, Simulation};
@@ -67,16 +68,14 @@ impl CheckSize {
     }
 }
 
-/// The report of a check. Its counterexample is not yet confirmed.
-pub(crate) struct Report {
+/// What the engines have found. [`finish`](Self::finish) turns it into the report that users get.
+pub(crate) struct EngineReport {
     /// The user's scenario, with the scheduler's bounds of the finding.
     pub(crate) declared: AnyScenario,
     /// How the request has changed the simulation of that scenario.
     pub(crate) simulation: SimulationSetting,
     /// The copy of the scenario in which the finding was made.
     pub(crate) scenario: AnyScenario,
-    /// The only invariant that ends the check, if the request names one.
-    pub(crate) only: Option<String>,
     pub(crate) finding: Finding,
     /// The counts of all simulated runs.
     pub(crate) sampled: CheckSize,
@@ -88,8 +87,10 @@ pub(crate) struct Report {
     pub(crate) known: Vec<Occurrences>,
     /// How the simulated runs have used the timers, if the check simulates.
     pub(super) timers: Option<TimerUse>,
-    /// What to print if the result passes.
-    pub(crate) summary: Summary,
+    /// Whether the search has left nothing to the simulation.
+    pub(super) is_proved: bool,
+    /// What the engines have shown together, if the verdict covers them all.
+    pub(super) summary: Option<Summary>,
 }
 
 /// The result on which a report is based.
@@ -115,7 +116,40 @@ enum Completeness {
     Incomplete,
 }
 
-impl Report {
+impl EngineReport {
+    /// Returns the report of a search that stands by itself.
+    pub(super) fn of_search(scenario: &AnyScenario, explored: Exploration) -> EngineReport {
+        EngineReport::of_one_engine(scenario, Finding::Explored(Box::new(explored)))
+    }
+
+    /// Returns the report of a simulation that stands by itself.
+    pub(crate) fn of_simulation(
+        scenario: &AnyScenario,
+        campaign: &Campaign,
+        simulated: Simulation,
+    ) -> EngineReport {
+        let mut sampled = CheckSize::default();
+        sampled.add_runs(&simulated);
+        let finding = Finding::Simulated(campaign.clone(), Box::new(simulated));
+        EngineReport { sampled, ..EngineReport::of_one_engine(scenario, finding) }
+    }
+
+    fn of_one_engine(scenario: &AnyScenario, finding: Finding) -> EngineReport {
+        EngineReport {
+            declared: scenario.clone(),
+            simulation: SimulationSetting::AsDeclared,
+            scenario: scenario.clone(),
+            finding,
+            sampled: CheckSize::default(),
+            gaps: Gaps::default(),
+            effort_to_find: None,
+            known: Vec::new(),
+            timers: None,
+            is_proved: false,
+            summary: None,
+        }
+    }
+
     /// Returns whether the result is inconclusive only because no search of the whole scenario has ended.
     pub(crate) fn lacks_only_proof(&self) -> bool {
         matches!(self.finding, Finding::Explored(_)) && !self.is_violated() && self.gaps.is_empty()
@@ -129,7 +163,7 @@ impl Report {
         }
     }
 
-    pub(super) fn holds(&self) -> bool {
+    pub(crate) fn holds(&self) -> bool {
         self.verdict().is_some_and(Verdict::holds)
     }
 
@@ -144,7 +178,7 @@ impl Report {
 
 impl CheckState {
     /// Completes a conclusion with what the other engines have covered.
-    pub(super) fn report(&self, conclusion: Conclusion, observer: &dyn Observer) -> Report {
+    pub(super) fn report(&self, conclusion: Conclusion, observer: &dyn Observer) -> EngineReport {
         let Conclusion { scenario, finding } = conclusion;
         let sampled = self.sampling.as_ref().map(Sampling::covered).unwrap_or_default();
         let (gaps, effort_to_find) = match &finding {
@@ -165,19 +199,19 @@ impl CheckState {
         let found_in = wider.filter(|search| search.violation().is_some());
         let declared = found_in.map_or(&self.scenario, |search| &search.scenario).clone();
 
-        let only = self.request.only.clone();
-        Report {
+        let has_all_engines = self.schedule.basis == Basis::AllEngines;
+        EngineReport {
             declared,
             simulation,
             scenario,
-            only,
             finding,
             sampled,
             gaps,
             effort_to_find,
             known: self.known_occurrences(),
             timers: self.sampling.as_ref().map(Sampling::timers),
-            summary: self.summary(),
+            is_proved: self.is_proved(),
+            summary: has_all_engines.then(|| self.summary()),
         }
     }
 
@@ -353,10 +387,10 @@ impl CheckState {
         self.advise(facts, observer);
     }
 
-    pub(super) fn property_notes(&self) -> Vec<Note> {
+    fn property_notes(&self) -> Vec<Note> {
         let (mut properties, failed) = (self.properties(), self.known_to_fail());
         properties.retain(|(name, _)| !failed.iter().any(|it| it == name));
-        properties.iter().map(describe_property).map(Note::Other).collect()
+        properties.iter().map(describe_property).map(Note::Detail).collect()
     }
 
     /// Returns whether a search of the whole scenario has checked `invariant` to the end.

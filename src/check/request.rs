@@ -1,28 +1,57 @@
 //! The settings of a check. Tests, the command line and `check-raft` convert their options to them.
+//! `explore` and `simulate` are presets.
 
-use crate::catalog::Engine;
 use crate::check::WarningRequest;
 use crate::check::costs::Costs;
 use crate::counterexample::finish::Given;
-use crate::explore::Limits;
+use crate::explore::{ExploreOptions, Limits};
 use crate::scenario::DETERMINISTIC;
+use crate::scenario::audit::KnownViolation;
 use crate::scenario::failure::needs::{CheckBudget, SimulationSetting};
-use crate::simulate::Campaign;
+use crate::shrink::Effort;
+use crate::simulate::campaign::Extras;
+use crate::simulate::{Campaign, Sampler};
 use crate::system::untyped::AnyScenario;
+
+/// How `check` checks a scenario.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Engine {
+    /// By exploration, which takes seconds.
+    Explore,
+    /// By exploration, which takes minutes, and only with `check --deep`.
+    ExploreDeep,
+    /// By simulation.
+    Simulate,
+}
+
+/// One engine with settings of its own. It runs to its end, without a budget.
+#[derive(Clone, Debug)]
+pub(super) enum Preset {
+    Search(ExploreOptions),
+    Simulation { campaign: Campaign, sampler: Sampler, extras: Extras<'static> },
+}
 
 /// What to check, and for how long. The default is that of [`Scenario::check`](crate::Scenario::check).
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct CheckRequest {
+    /// The engine of `explore` or `simulate`. With `None`, the engines take turns within the budget.
+    pub(super) preset: Option<Preset>,
     /// The engine that a model's table names for the scenario. The verdict is then that engine's
     /// alone, and a search continues beyond the budget. With `None`, one verdict covers all engines.
     pub(crate) engine: Option<Engine>,
     /// The invariant that an enabled bug violates. No other one ends the check.
-    pub(super) only: Option<String>,
+    pub(crate) only: Option<String>,
     /// The number of states at which a declared search gives up, whatever the budget.
     pub(super) states: Option<usize>,
     /// Whether to add searches that only improve the suggested bounds.
     pub(super) improves_advice: bool,
+    /// The violations that a simulation continues past. In a default check, the protocol has them too.
+    pub(crate) known: Vec<KnownViolation>,
+    /// The effort of shrinking a failed run. With `None`, it is reported as it was found.
+    pub(crate) shrinking: Option<Effort>,
+    /// Whether to finish and render every violation, as the plain data of a command needs.
+    pub(super) renders_all: bool,
     /// The budget, as a multiple of the default.
     pub budget: f64,
     /// The number of threads. A test replaces 0 with all cores.
@@ -53,10 +82,14 @@ pub struct CheckRequest {
 impl Default for CheckRequest {
     fn default() -> Self {
         CheckRequest {
+            preset: None,
             engine: None,
             only: None,
             states: None,
             improves_advice: true,
+            known: Vec::new(),
+            shrinking: Some(Effort::default()),
+            renders_all: false,
             budget: 1.0,
             threads: 0,
             memory: None,
@@ -74,6 +107,27 @@ impl Default for CheckRequest {
 }
 
 impl CheckRequest {
+    /// Returns the request of `explore`.
+    pub(crate) fn search(options: ExploreOptions) -> CheckRequest {
+        let only = options.limits().only.clone();
+        CheckRequest { preset: Some(Preset::Search(options)), only, ..CheckRequest::default() }
+    }
+
+    /// Returns the request of `simulate`.
+    pub(crate) fn simulation(
+        campaign: Campaign,
+        sampler: Sampler,
+        extras: Extras<'static>,
+    ) -> CheckRequest {
+        let preset = Some(Preset::Simulation { campaign, sampler, extras });
+        CheckRequest { preset, ..CheckRequest::default() }
+    }
+
+    /// Returns the request of a command, which shrinks failed runs if there is an `effort`.
+    pub(crate) fn rendering_all(self, effort: Option<Effort>) -> CheckRequest {
+        CheckRequest { renders_all: true, shrinking: effort, ..self }
+    }
+
     pub(super) fn limits(&self) -> Limits {
         let CheckRequest { threads, memory: bytes, states, .. } = *self;
         Limits { threads, bytes, states, only: self.only.clone(), ..Limits::default() }
@@ -88,7 +142,7 @@ impl CheckRequest {
     }
 
     /// Returns what the request says about simulation, for the counterexample of a search.
-    pub(super) fn simulation_setting(&self) -> SimulationSetting {
+    pub(crate) fn simulation_setting(&self) -> SimulationSetting {
         match self.repeats {
             _ if !self.simulates => SimulationSetting::Off,
             Some(true) => SimulationSetting::InputsRepeat,

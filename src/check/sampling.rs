@@ -492,8 +492,7 @@ impl Sampling {
                 }
                 Some(_) | None => simulated.notes.clone(),
             };
-            let assumed = simulated_pass_notes(scenario, campaign, simulated);
-            notes.extend(assumed.into_iter().map(Note::Other));
+            notes.extend(simulated_pass_notes(scenario, campaign, simulated));
 
             // The second series would repeat the remarks of the first, with other counts.
             notes.retain(|note| engines.is_empty() || note.is_about_unexercised());

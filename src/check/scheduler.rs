@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use crate::check::engines::Check;
 use crate::check::jobs::Basis;
-use crate::check::report::{Finding, Report};
+use crate::check::report::{EngineReport, Finding};
 use crate::check::{CheckError, CheckRequest};
 use crate::observer::Observer;
 use crate::system::untyped::AnyScenario;
@@ -27,18 +27,25 @@ pub(super) enum Round {
 }
 
 /// The checks of several scenarios, and the order of their turns.
-pub(super) struct Scheduler {
+pub(crate) struct Scheduler {
     checks: Vec<Check>,
     /// The remaining turns, each with the index of its check.
     turns: VecDeque<(Round, usize)>,
     /// The reports of first looks. They wait for the next round, so that they keep their order.
-    waiting: BTreeMap<usize, Report>,
+    waiting: BTreeMap<usize, EngineReport>,
     /// Whether a violation has ended the work, apart from the first looks.
     has_failed: bool,
 }
 
 impl Scheduler {
-    pub(super) fn new(checks: Vec<Check>) -> Scheduler {
+    /// `timer_type` is the full name of the protocol's type of timers.
+    pub(crate) fn new(
+        scenarios: Vec<(AnyScenario, CheckRequest)>,
+        timer_type: &'static str,
+    ) -> Scheduler {
+        let check = |(scenario, request)| Check::new(scenario, timer_type, request);
+        let checks = Vec::from_iter(scenarios.into_iter().map(check));
+
         let rounds = [Round::FirstLook, Round::Budget, Round::Advice, Round::Rest].into_iter();
         let turns = rounds.flat_map(|round| (0..checks.len()).map(move |index| (round, index)));
         Scheduler { turns: turns.collect(), checks, waiting: BTreeMap::new(), has_failed: false }
@@ -46,7 +53,7 @@ impl Scheduler {
 
     /// Returns the index of the check that has the next turn. Once the work `is_cancelled`, only
     /// those remain that have their report.
-    pub(super) fn next_turn(&mut self, is_cancelled: bool) -> Option<usize> {
+    pub(crate) fn next_turn(&mut self, is_cancelled: bool) -> Option<usize> {
         self.turns.retain(|(round, index)| {
             let may_work = !is_cancelled && (!self.has_failed || *round == Round::FirstLook);
             may_work || self.waiting.contains_key(index)
@@ -55,10 +62,10 @@ impl Scheduler {
     }
 
     /// Takes the next turn, and returns a report if there is one to print.
-    pub(super) fn take_turn(
+    pub(crate) fn take_turn(
         &mut self,
         observer: &mut dyn Observer,
-    ) -> Result<Option<Report>, CheckError> {
+    ) -> Result<Option<EngineReport>, CheckError> {
         let (round, index) = self.turns.pop_front().expect("a turn");
 
         let name = &self.checks[index].state().scenario.name;
@@ -104,13 +111,13 @@ impl Scheduler {
 }
 
 /// Checks one scenario. `timer_type` is the full name of its protocol's type of timers.
-pub(crate) fn check_scenario(
+pub(super) fn check_scenario(
     scenario: AnyScenario,
     timer_type: &'static str,
     request: CheckRequest,
     observer: &mut dyn Observer,
-) -> Result<Report, CheckError> {
-    let mut scheduler = Scheduler::new(vec![Check::new(scenario, timer_type, request)]);
+) -> Result<EngineReport, CheckError> {
+    let mut scheduler = Scheduler::new(vec![(scenario, request)], timer_type);
     loop {
         if let Some(report) = scheduler.take_turn(observer)? {
             return Ok(report);

@@ -1,173 +1,215 @@
-//! The few lines with which a check passes: what it proved, and what it sampled.
+//! Derives the [`Summary`] of a result: the claim about each property, and the size of the work.
 
-use crate::check::search::Search;
+use crate::check::report::CheckSize;
 use crate::check::state::CheckState;
+use crate::explore::Exploration;
 use crate::explore::proof::Proof;
 use crate::report::limitations::scenario_notes;
-use crate::scenario::facts::{Note, PropertyStatus, quote_all};
+use crate::scenario::facts::{Note, PropertyStatus};
+use crate::scenario::summary::{Claim, Sampled, Searched, Summary};
+use crate::scenario::verdict::Verdict;
+use crate::scenario::{InvariantKind, NO_PANIC};
+use crate::simulate::campaign::sampled_properties;
+use crate::simulate::{Campaign, FaultKinds, Simulation};
 use crate::system::CheckedBy;
+use crate::system::refinement::is_safety_only;
 use crate::system::untested::caveats;
-use crate::system::untyped::AnyInvariant;
-use crate::util::words::pluralize;
+use crate::system::untyped::{AnyInvariant, AnyScenario};
+use crate::util::words::{count, quantity};
 
-/// What a check prints if it passes.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Summary {
-    /// One entry for each proof, with its bounds.
-    pub(crate) proved: Vec<String>,
-    /// What the simulation has covered. Empty if there was none.
-    pub(crate) sampled: Vec<String>,
-    /// What the results assume. The facts have these notes only after a proof.
-    pub(crate) assumptions: Vec<Note>,
-    /// The notes of the report that this summary makes redundant.
-    pub(crate) replaced: Vec<Note>,
-    /// Whether the search has left nothing to the simulation.
-    pub(crate) is_proved: bool,
-    /// Whether no budget can end that search.
-    pub(crate) grows_forever: bool,
+impl Summary {
+    /// Summarizes a search that stands by itself.
+    pub(super) fn of_search(
+        scenario: &AnyScenario,
+        explored: &Exploration,
+        only: Option<&str>,
+    ) -> Summary {
+        let mut claims = Vec::new();
+        for invariant in &scenario.invariants {
+            if only.is_none_or(|only| only == invariant.name) {
+                claims.push(searched_claim(scenario, invariant, &[(scenario, explored)]));
+            }
+        }
+        if claims.is_empty() && explored.verdict.holds() {
+            let searched = Searched::Everything;
+            claims.push(Claim { name: NO_PANIC, searched, ..Claim::default() });
+        }
+
+        Summary {
+            claims,
+            searched: Some(describe_search(scenario, explored)),
+            caveats: assumptions(scenario, CheckedBy::Exploration),
+            ..Summary::default()
+        }
+    }
+
+    /// Summarizes a simulation that stands by itself.
+    pub(super) fn of_simulation(
+        scenario: &AnyScenario,
+        campaign: &Campaign,
+        simulated: &Simulation,
+    ) -> Summary {
+        let claim = |name| Claim {
+            name,
+            sampled: Sampled::AllRuns,
+            is_safety_only: scenario
+                .find_invariant(name)
+                .is_some_and(|it| is_safety_only(scenario, it, CheckedBy::Simulation)),
+            ..Claim::default()
+        };
+        let sampled = sampled_properties(scenario);
+        let is_checked = |name: &&str| {
+            sampled.contains(name) && campaign.only.as_deref().is_none_or(|only| only == *name)
+        };
+        let mut claims = Vec::from_iter(own_properties(scenario).filter(is_checked).map(claim));
+        if claims.is_empty() {
+            claims.push(claim(NO_PANIC));
+        }
+
+        let mut size = CheckSize::default();
+        size.add_runs(simulated);
+        Summary {
+            claims,
+            simulated: Some(describe_runs(scenario, size, simulated.tally.occurred())),
+            caveats: assumptions(scenario, CheckedBy::Simulation),
+            ..Summary::default()
+        }
+    }
 }
 
 impl CheckState {
+    /// Summarizes the work of all engines. Its cause is what keeps the search from ending.
     pub(super) fn summary(&self) -> Summary {
-        let proofs = self.climb.iter().filter_map(|climb| self.proofs_note(climb));
-        let replaced = proofs.map(Note::Other).chain(self.property_notes()).collect();
-        let mut assumptions = Vec::new();
-        if !self.is_proved() {
-            assumptions.extend(scenario_notes(&self.scenario).into_iter().map(Note::Other));
-            assumptions.extend(caveats(&self.scenario, CheckedBy::Exploration));
+        let mut claims = Vec::from_iter(self.properties().into_iter().map(|it| self.claim(it)));
+        if claims.is_empty() {
+            claims.push(self.claim_on_panics());
         }
+
+        let simulated = self.sampling.as_ref().filter(|sampling| sampling.covered().runs > 0);
+        let growth = self.growth().into_iter().next().filter(|_| self.main.is_too_large());
         Summary {
-            proved: self.proved_lines(),
-            sampled: [self.convergence_lines(), self.sampled_lines()].concat(),
-            assumptions,
-            replaced,
-            is_proved: self.is_proved(),
-            grows_forever: self.main.is_too_large() && self.grows_forever(),
+            claims,
+            cause: growth
+                .map(|it| format!("no search has ended, because {it}"))
+                .unwrap_or_default(),
+            simulated: simulated.map(|it| describe_runs(&self.scenario, it.covered(), it.faults())),
+            caveats: assumptions(&self.scenario, CheckedBy::Exploration),
+            ..Summary::default()
         }
     }
 
-    fn names_with(&self, status: PropertyStatus) -> Vec<&'static str> {
-        let properties = self.properties().into_iter();
-        properties.filter(|(_, other)| *other == status).map(|(name, _)| name).collect()
-    }
-
-    /// Says what was proved: in the whole scenario, up to a depth, or within narrower bounds.
-    fn proved_lines(&self) -> Vec<String> {
-        let proved = self.names_with(PropertyStatus::Proved);
-        if let Some(result) = self.main.result.as_ref().filter(|_| self.is_proved()) {
-            let subject = match (&proved[..], self.scenario.protocol.set_aside()) {
-                ([], []) => "no panic".to_string(),
-                ([], _) => "no panic, apart from known violations,".to_string(),
-                _ => self.quote(&proved),
-            };
-            return vec![format!(
-                "{subject} within the scenario's bounds\nsearched {}",
-                result.evidence.covered
-            )];
-        }
-
-        let mut lines = Vec::new();
-        if !proved.is_empty() {
-            lines.push(format!("{} within the scenario's bounds", self.quote(&proved)));
-        }
-
-        let open = self
-            .scenario
-            .invariants
-            .iter()
-            .filter(|one| !proved.contains(&one.name) && one.convergence_rules().is_none());
-        let open = Vec::from_iter(open);
-        lines.extend(self.depth_lines(&open));
-        if let Some(climb) = &self.climb
-            && self.main.is_too_large()
+    fn claim(&self, (name, status): (&'static str, PropertyStatus)) -> Claim {
+        let mut claim = Claim { name, ..Claim::default() };
+        if let Some(invariant) = self.scenario.find_invariant(name)
+            && !self.lacks_scripts()
         {
-            for probe in climb.chosen() {
-                let within = open.iter().filter(|one| self.proves_within(probe, one));
-                let names = Vec::from_iter(within.map(|one| one.name));
-                if !names.is_empty() {
-                    let bounds = climb.describe(probe);
-                    lines.push(format!("{} within narrower bounds: {bounds}", self.quote(&names)));
-                }
-            }
-        }
-        lines
-    }
-
-    /// Says how deep the unfinished searches have checked these invariants.
-    fn depth_lines(&self, invariants: &[&AnyInvariant]) -> Vec<String> {
-        if self.lacks_scripts() {
-            return Vec::new();
+            let results =
+                self.searches().filter_map(|it| Some((&it.scenario, it.result.as_ref()?)));
+            claim = searched_claim(&self.scenario, invariant, &Vec::from_iter(results));
+            claim.narrower = self.narrower_proof(invariant);
         }
 
-        let mut by_depth: Vec<(u32, Vec<&str>)> = Vec::new();
-        for invariant in invariants {
-            let depth = |search: &Search| match search.proof_of(invariant)? {
-                Proof::UpToDepth(depth) => Some(depth),
-                Proof::AllStates | Proof::AllBehaviours => None,
+        if let Some(sampling) = &self.sampling
+            && status != PropertyStatus::Unproved
+            && sampling.has_sampled(name)
+        {
+            claim.sampled = match sampling.partly_sampled() {
+                Some((names, runs)) if names.contains(&name) => Sampled::Runs(runs),
+                Some(_) | None => Sampled::AllRuns,
             };
-            let Some(depth) = self.searches().filter_map(depth).max() else { continue };
-            match by_depth.iter_mut().find(|(other, _)| *other == depth) {
-                Some((_, names)) => names.push(invariant.name),
-                None => by_depth.push((depth, vec![invariant.name])),
+        }
+        claim
+    }
+
+    /// Returns the claim of a scenario without properties.
+    fn claim_on_panics(&self) -> Claim {
+        Claim {
+            name: NO_PANIC,
+            searched: if self.is_proved() { Searched::Everything } else { Searched::Nothing },
+            sampled: if self.has_sampled_all() { Sampled::AllRuns } else { Sampled::NoRun },
+            ..Claim::default()
+        }
+    }
+
+    /// Describes the best narrower bounds within which `invariant` is proved. A note has the others.
+    fn narrower_proof(&self, invariant: &AnyInvariant) -> Option<String> {
+        if !self.main.is_too_large() || invariant.convergence_rules().is_some() {
+            return None;
+        }
+        let climb = self.climb.as_ref()?;
+        let mut probes = climb.suggested().into_iter().chain(climb.chosen());
+        Some(climb.describe(probes.find(|probe| self.proves_within(probe, invariant))?))
+    }
+}
+
+/// Returns the most that some searches have shown of an invariant. Each has its copy of `scenario`.
+fn searched_claim(
+    scenario: &AnyScenario,
+    invariant: &AnyInvariant,
+    searches: &[(&AnyScenario, &Exploration)],
+) -> Claim {
+    let mut claim = Claim { name: invariant.name, ..Claim::default() };
+    claim.is_safety_only = is_safety_only(scenario, invariant, CheckedBy::Exploration);
+    let converges = invariant.convergence_rules().is_some();
+
+    for (copy, explored) in searches {
+        match (explored.proof_of(copy, invariant.name), claim.searched) {
+            (Some(Proof::AllStates), _) if converges => claim.searched = Searched::OneSchedule,
+            (Some(Proof::AllStates), _) => claim.searched = Searched::Everything,
+            (Some(Proof::AllBehaviours), _) => {
+                claim.searched = Searched::Everything;
+                claim.has_cut_behaviours = explored.cuts_behaviours();
             }
-        }
-
-        let after = if self.scenario.prefix.is_some() { " after the prefix" } else { "" };
-        let line = |(depth, names): (u32, Vec<&str>)| {
-            format!(
-                "{} in every schedule of up to {}{after}",
-                self.quote(&names),
-                pluralize(depth, "step")
-            )
-        };
-        by_depth.into_iter().map(line).collect()
-    }
-
-    /// Says which `converges` invariants the search has sampled.
-    fn convergence_lines(&self) -> Vec<String> {
-        let searched = self.scenario.invariants.iter().filter(|it| self.has_searched(it));
-        let converges = searched.filter(|it| it.convergence_rules().is_some());
-        converges
-            .map(|it| format!("`{}` on one schedule from each searched state", it.name))
-            .collect()
-    }
-
-    /// Says which properties were sampled, in how many runs and with which faults.
-    fn sampled_lines(&self) -> Vec<String> {
-        let Some(sampling) = &self.sampling else { return Vec::new() };
-        let (partly, their_runs) = sampling.partly_sampled().unwrap_or_default();
-        let mut names = self.names_with(PropertyStatus::Sampled);
-        names.retain(|name| {
-            !partly.contains(name) && (self.is_sampled_elsewhere || sampling.has_sampled(name))
-        });
-        let subject = if names.is_empty() { String::new() } else { self.quote(&names) + " in " };
-        let runs = sampling.covered().describe_runs();
-
-        let mut lines = vec![format!("{subject}{runs} (seed {})", self.request.seed)];
-        if !partly.is_empty() {
-            lines.push(format!("{} in {their_runs} of these runs", self.quote(&partly)));
-        }
-        lines.push(format!("with {}", sampling.faults().describe()));
-        if self.scenario.has_random_inputs() {
-            lines.push("each run had its own random inputs, about which nothing is proved".into());
-        }
-        if sampling.sends_scripts_once() {
-            lines.push("clients sent each input once; CheckOptions::repeats changes that".into());
-        }
-        vec![lines.join("\n")]
-    }
-
-    /// Lists the properties that a line makes a claim about.
-    fn quote(&self, names: &[&str]) -> String {
-        let known = self.known_to_fail();
-        let has_failed = |name: &&str| known.iter().any(|it| it == name);
-        let (failed, others): (Vec<&str>, Vec<&str>) = names.iter().copied().partition(has_failed);
-
-        let except = format!("apart from known violations, {}", quote_all(failed.iter().copied()));
-        match (&others[..], &failed[..]) {
-            (_, []) => quote_all(others.iter().copied()),
-            ([], _) => except,
-            _ => format!("{} and, {except}", quote_all(others.iter().copied())),
+            (Some(Proof::UpToDepth(depth)), Searched::Nothing) if !converges => {
+                claim.searched = Searched::UpToDepth(depth);
+            }
+            (Some(Proof::UpToDepth(depth)), Searched::UpToDepth(other)) => {
+                claim.searched = Searched::UpToDepth(depth.max(other));
+            }
+            (Some(Proof::UpToDepth(_)) | None, _) => {}
         }
     }
+    claim
+}
+
+/// Returns the names of the invariants and of the progress goal.
+fn own_properties(scenario: &AnyScenario) -> impl Iterator<Item = &'static str> {
+    let progress = scenario.simulation.progress.iter().map(|goal| goal.name);
+    scenario.invariants.iter().map(|invariant| invariant.name).chain(progress)
+}
+
+fn assumptions(scenario: &AnyScenario, by: CheckedBy) -> Vec<Note> {
+    [caveats(scenario, by), scenario_notes(scenario)].concat()
+}
+
+fn describe_search(scenario: &AnyScenario, explored: &Exploration) -> String {
+    let mut states = quantity(explored.states as u64, "state");
+    if scenario.has_invariant(InvariantKind::Quiescent) {
+        states += &format!(" ({} with no message in flight)", count(explored.quiet));
+    }
+    let transitions = quantity(explored.transitions, "transition");
+    let reduced = if explored.searched.facts.is_reduced() { " of the reduced search" } else { "" };
+
+    let end = match (&explored.verdict, explored.completed) {
+        _ if explored.exhausted => "every schedule within the bounds".to_string(),
+        (Verdict::Violated { .. }, _) => "up to the violation".to_string(),
+        (_, Some(depth)) => {
+            let steps = quantity(depth.into(), "step");
+            format!("incomplete, but includes every schedule of up to {steps}")
+        }
+        (_, None) => "incomplete".to_string(),
+    };
+    format!("{states}, {transitions}, depth {}{reduced}: {end}", explored.depth())
+}
+
+fn describe_runs(scenario: &AnyScenario, size: CheckSize, faults: FaultKinds) -> String {
+    let runs = quantity(size.runs + size.paced_runs + size.tail_runs, "run");
+    let inputs = if scenario.has_random_inputs() {
+        "; they had random inputs, about which nothing is proved"
+    } else if scenario.lacks_scripts() {
+        "; they had generated requests, which no search sends"
+    } else {
+        ""
+    };
+    format!("{runs} with {}{inputs}", faults.describe())
 }

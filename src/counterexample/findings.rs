@@ -124,18 +124,22 @@ fn is_shortest(
             || proves_shortest(searched, trace, invariant, observer))
 }
 
-/// Returns the counterexample of the first failed run that is confirmed, if it has one.
+/// Returns the counterexample of the first failed run that is confirmed, if it has one. Each such run
+/// is passed to `on_finished` before the next is shrunk.
 pub(crate) fn finish_simulation(
     simulated: &mut Simulation,
     plans: &Plans,
     given: Given<'_>,
     effort: Option<Effort>,
+    on_finished: &mut dyn FnMut(&Failure, Option<&Finished>, &dyn Observer),
     observer: &mut dyn Observer,
 ) -> Option<Finished> {
     let mut finished = Vec::new();
     let sequel = simulated.sequel.clone();
     retain_confirmed(given.scenario, simulated, |failure| {
-        finished.push(finish_run(failure, plans, sequel.as_deref(), given, effort, observer)?);
+        let found = finish_run(failure, plans, sequel.as_deref(), given, effort, observer)?;
+        on_finished(failure, found.as_ref(), observer);
+        finished.push(found);
         Ok(())
     });
     finish_simulated(simulated, given, observer);
@@ -143,7 +147,7 @@ pub(crate) fn finish_simulation(
 }
 
 /// Calls `finish` with each failed run, and removes those that it refuses.
-pub(crate) fn retain_confirmed(
+fn retain_confirmed(
     scenario: &AnyScenario,
     simulated: &mut Simulation,
     mut finish: impl FnMut(&Failure) -> Result<(), Refusal>,

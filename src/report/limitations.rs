@@ -1,8 +1,10 @@
 //! Collects the facts that are printed with a verdict: the engine's own, and what the check leaves
 //! out by design.
 
+use crate::counterexample::finish::Finished;
 use crate::explore::{Exploration, Found};
 use crate::protocol::Protocol;
+use crate::report::early_timeout::early_timeout_note;
 use crate::scenario::facts::{Facts, Note};
 use crate::scenario::unreplayable::remedy;
 use crate::scenario::verdict::Verdict;
@@ -22,6 +24,9 @@ pub(crate) fn explored_facts(scenario: &AnyScenario, explored: &Exploration) -> 
     let mut facts = explored.searched.facts.clone();
     facts.bounds = scenario.exploration_bounds();
     facts.bounds_hit = explored.cut.iter().map(|bound| scenario.assumption(*bound)).collect();
+    if explored.verdict.holds() {
+        facts.notes.extend(scenario_notes(scenario));
+    }
     facts.notes.extend(explored_notes(scenario, explored).into_iter().map(Note::Other));
 
     let drift = |found: &Found| drift_note(scenario, &found.invariant, &found.trace);
@@ -36,11 +41,7 @@ pub(crate) fn explored_facts(scenario: &AnyScenario, explored: &Exploration) -> 
 }
 
 fn explored_notes(scenario: &AnyScenario, explored: &Exploration) -> Vec<String> {
-    let mut notes = Vec::new();
-    if explored.verdict.holds() {
-        notes.extend(scenario_notes(scenario));
-    }
-    notes.extend(guard_note(scenario, &explored.verdict));
+    let mut notes = Vec::from_iter(guard_note(scenario, &explored.verdict));
     if explored.searched.facts.unreplayable_run.is_some() {
         let note = "a search can find such a run if it merges values that behave differently, or if \
                     `start` is not deterministic; Scenario::assert_keys tests both";
@@ -89,12 +90,13 @@ pub(crate) fn simulated_facts(
         facts.notes.splice(..0, clamped_clocks(scenario, plan).into_iter().map(Note::ClampedClock));
     }
 
-    let mut notes = Vec::new();
     if simulated.verdict.holds() {
         facts.caveats = caveats(scenario, CheckedBy::Simulation);
-        notes = scenario_notes(scenario);
-        notes.extend(simulated_pass_notes(scenario, campaign, simulated));
+        facts.notes.extend(scenario_notes(scenario));
+        facts.notes.extend(simulated_pass_notes(scenario, campaign, simulated));
     }
+
+    let mut notes = Vec::new();
     // A counterexample has the remedy as its hint.
     let has_no_steps = |it: &Failure| it.violation.invariant == DETERMINISTIC && !it.replays;
     let is_unconfirmed = simulated.failure.is_none() && simulated.unreplayable.is_some();
@@ -115,23 +117,38 @@ pub(crate) fn simulated_facts(
     facts
 }
 
+/// Returns the notes on the counterexample to which a failed run was shrunk.
+pub(crate) fn shrunk_run_notes(
+    Finished { scenario, file, .. }: &Finished,
+    run: &Failure,
+) -> Vec<Note> {
+    let scenario = &file.failure(scenario).with_cuts(scenario);
+    let mut notes = Vec::from_iter(drift_note(scenario, &file.invariant, &file.steps));
+    if run.trace != file.steps {
+        notes.extend(early_timeout_note(scenario, &file.steps));
+    }
+    notes
+}
+
 /// Returns what a simulation that holds has assumed or left out.
 pub(crate) fn simulated_pass_notes(
     scenario: &AnyScenario,
     campaign: &Campaign,
     simulated: &Simulation,
-) -> Vec<String> {
+) -> Vec<Note> {
     let mut notes = Vec::new();
     for invariant in &scenario.invariants {
         let name = invariant.name;
         let is_checked = campaign.only.as_ref().is_none_or(|only| only == name);
         if is_checked && let Some(time) = invariant.recovery_rules().and_then(|it| it.stable_for) {
-            notes.push(format!("`{name}` counts as stable once it has held for {time}"));
+            notes.push(Note::assumed(format!(
+                "`{name}` counts as stable once it has held for {time}"
+            )));
         }
     }
 
     let of_goals = scenario.goals.iter().flat_map(|goal| &goal.notes);
-    notes.extend(of_goals.filter_map(|note| note(&simulated.measures.counts)));
+    notes.extend(of_goals.filter_map(|note| note(&simulated.measures.counts)).map(Note::Other));
     notes.extend(fault_notes(scenario, &campaign.plans));
     notes
 }
@@ -147,7 +164,7 @@ fn audit_note(scenario: &AnyScenario, verdict: &Verdict) -> Option<String> {
 
 /// Returns a note if the system may have failed to recover only because its failure detector is
 /// taken for an ordinary client.
-pub(crate) fn guard_note(scenario: &AnyScenario, verdict: &Verdict) -> Option<String> {
+fn guard_note(scenario: &AnyScenario, verdict: &Verdict) -> Option<String> {
     let Verdict::Violated { invariant, .. } = verdict else { return None };
     let kind = scenario.find_invariant(invariant)?.kind();
     let applies = matches!(kind, InvariantKind::Recovers | InvariantKind::Converges)
@@ -191,7 +208,7 @@ fn order_note(scenario: &AnyScenario, found: &Found) -> Option<Note> {
 }
 
 /// Names the long pause of a failing run, because no step of its trace shows that.
-pub(crate) fn pause_note(
+fn pause_note(
     scenario: &AnyScenario,
     campaign: &Campaign,
     simulated: &Simulation,
@@ -211,31 +228,38 @@ pub(crate) fn pause_note(
 }
 
 /// Returns the notes on a pass that apply to both engines.
-pub(crate) fn scenario_notes(scenario: &AnyScenario) -> Vec<String> {
-    let mut notes = Vec::new();
+pub(crate) fn scenario_notes(scenario: &AnyScenario) -> Vec<Note> {
+    let assumed =
+        |text: &str, brief: &str| Note::Assumed { text: text.into(), brief: brief.into() };
     let recovers = scenario.has_invariant(InvariantKind::Recovers)
         || scenario.has_invariant(InvariantKind::Converges);
+
+    let mut notes = Vec::new();
     if scenario.invariants.iter().any(|invariant| invariant.is_stability()) {
-        notes.push(
-            "stability assumes instant messages, and timers that keep their delays".to_string(),
-        );
+        notes.push(assumed(
+            "stability assumes instant messages, and timers that keep their delays",
+            "after faults stop, messages are instant and timers punctual",
+        ));
     } else if recovers {
-        notes.push(
-            "after faults stop, messages arrive before timeouts, and recovering once is enough"
-                .to_string(),
-        );
+        notes.push(assumed(
+            "after faults stop, messages arrive before timeouts, and recovering once is enough",
+            "after faults stop, messages arrive before timeouts",
+        ));
     }
 
     if (recovers || scenario.simulation.progress.is_some())
         && scenario.node_ids().any(|node| scenario.is_byzantine_node(node))
     {
-        notes.push("liveness is checked only after Byzantine nodes fall silent".to_string());
+        notes.push(assumed(
+            "liveness is checked only after Byzantine nodes fall silent",
+            "for liveness, Byzantine nodes fall silent",
+        ));
     }
 
     for invariant in scenario.invariants.iter().filter(|invariant| invariant.ignores_responses) {
         let name = invariant.name;
-        notes
-            .push(format!("`{name}` ignores repeated responses, and those to superseded requests"));
+        let note = format!("`{name}` ignores repeated responses, and those to superseded requests");
+        notes.push(Note::Detail(note));
     }
     notes
 }

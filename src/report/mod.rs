@@ -1,9 +1,9 @@
 //! The results of the engines as plain data, for printing and for JSON.
 
-// `limitations` collects the notes on a verdict. `replayed_file` reports the replay of a saved
+// `check/data.rs` builds the reports of the engines. `limitations` collects the notes on a verdict. `replayed_file` reports the replay of a saved
 // counterexample, and `recheck` says how hard to look for its violation again.
 
-pub(crate) mod early_timeout;
+mod early_timeout;
 pub(crate) mod limitations;
 mod recheck;
 pub(crate) mod replayed_file;
@@ -22,47 +22,20 @@ use std::time::Duration;
 
 use serde::{Serialize, Serializer};
 
-use crate::counterexample::findings::{finish_run, finish_search, retain_confirmed};
-use crate::counterexample::finish::{Finished, Given};
-use crate::counterexample::undecided::finish_simulated;
+use crate::counterexample::finish::Finished;
 use crate::counterexample::{Counterexample, FoundBy};
 use crate::explain::{Ending, RenderedTrace, describe_plan};
+use crate::explore::SearchStats;
 use crate::explore::coverage::Coverage;
-use crate::explore::{Exploration, SearchStats};
 use crate::observer::{LimitReached, NoObserver, Observer, grace_for};
 use crate::protocol::{Protocol, Saved};
-use crate::scenario::verdict::{Evidence, Verdict};
+use crate::scenario::verdict::Verdict;
 use crate::scenario::{Invariant, Scenario};
-use crate::shrink::{EarlyStop, Effort, Minimality, Stage};
-use crate::simulate::{
-    Campaign, DistinctFailure, Failure, Measured, Plan, Simulation, StallKind, Tally,
-};
-use crate::system::CheckedBy;
+use crate::shrink::{EarlyStop, Minimality, Stage};
+use crate::simulate::{DistinctFailure, Failure, Measured, Plan, StallKind, Tally};
 use crate::system::starts::initial_step_count;
-use crate::system::untyped::{AnyScenario, untyped_steps};
-use crate::util::lists::collect_by_insert;
+use crate::system::untyped::AnyScenario;
 use crate::util::words::to_strings;
-
-/// Returns the verdict of an exploration as users get it: vacuous if there was nothing to check.
-pub(crate) fn explored_verdict(scenario: &AnyScenario, explored: &Exploration) -> Verdict {
-    verdict_of(scenario, &explored.evidence, CheckedBy::Exploration)
-}
-
-/// The same for a simulation, which also checks the progress goal.
-pub(crate) fn simulated_verdict(scenario: &AnyScenario, simulated: &Simulation) -> Verdict {
-    verdict_of(scenario, &simulated.evidence, CheckedBy::Simulation)
-}
-
-fn verdict_of(scenario: &AnyScenario, evidence: &Evidence, by: CheckedBy) -> Verdict {
-    let checks_progress = by == CheckedBy::Simulation && scenario.simulation.progress.is_some();
-    let mut evidence = evidence.clone();
-    let has_checks = checks_progress || scenario.invariants.len() + scenario.goals.len() > 0;
-    if !has_checks && evidence.unreached.is_empty() {
-        let nothing = "anything to check, because it has no invariant and no goal";
-        evidence.unreached.push(nothing.to_string());
-    }
-    evidence.verdict_in(scenario)
-}
 
 /// A description of the scenario that was checked.
 #[derive(Clone, PartialEq, Debug, Serialize)]
@@ -187,55 +160,6 @@ impl ExploreReport {
     pub fn facts(&self) -> &Facts {
         &self.searched.facts
     }
-
-    /// Builds the report of an exploration.
-    pub fn of<P: Saved>(
-        scenario: &Scenario<P>,
-        explored: &Exploration<P>,
-        observer: &mut dyn Observer,
-    ) -> ExploreReport {
-        let scenario = &scenario.erased_saved();
-        let explored = &mut explored.clone().map_steps(untyped_steps);
-        ExploreReport::new(scenario, explored, Given::new(scenario), observer)
-    }
-
-    /// Finishes every violation of a search, and builds its report. `scenario` is the one that was
-    /// searched, which may be narrower than the `given` one.
-    pub(crate) fn new(
-        scenario: &AnyScenario,
-        explored: &mut Exploration,
-        given: Given<'_>,
-        observer: &mut dyn Observer,
-    ) -> ExploreReport {
-        let finished = finish_search(explored, scenario, given, usize::MAX, observer);
-        let render = |it: &Finished| CounterexampleReport::new(&it.scenario, &it.file, observer);
-        let owned = |name: &&'static str| (*name).to_string();
-        let facts = limitations::explored_facts(scenario, explored);
-
-        ExploreReport {
-            system: SystemReport::of(scenario),
-            verdict: explored_verdict(scenario, explored),
-            states: explored.states,
-            transitions: explored.transitions,
-            depth: explored.depth(),
-            levels: explored.levels.clone(),
-            exhausted: explored.exhausted,
-            completed: explored.completed,
-            cut: to_strings(&facts.bounds_hit),
-            goals: explored.goals.iter().map(|(name, depth)| (owned(name), *depth)).collect(),
-            marks: collect_by_insert(
-                explored.marks.iter().map(|(mark, times)| (owned(mark), *times)),
-            ),
-            quiet: explored.quiet,
-            recovers: explored.recovers.iter().map(|(name, max)| (owned(name), *max)).collect(),
-            recovery: explored.recovery.clone(),
-            untested: to_strings(&facts.notes),
-            waypoints: explored.waypoints.iter().map(|(name, len)| (owned(name), *len)).collect(),
-            searched: SearchStats { facts, ..explored.searched.clone() },
-            coverage: explored.coverage.clone(),
-            counterexamples: finished.iter().map(render).collect(),
-        }
-    }
 }
 
 /// The result of a simulation.
@@ -327,78 +251,6 @@ fn serialize_stages<S: Serializer>(stages: &[Stage], serializer: S) -> Result<S:
     Keys { stages, shrink_budget_exhausted }.serialize(serializer)
 }
 
-impl SimulateReport {
-    /// Builds the report of a simulation, and shrinks its failed runs if an effort is given.
-    pub fn of<P: Saved>(
-        scenario: &Scenario<P>,
-        campaign: &Campaign,
-        simulated: &Simulation<P>,
-        effort: Option<Effort>,
-        observer: &mut dyn Observer,
-    ) -> SimulateReport {
-        let system = scenario.erased_saved();
-        let simulated = &mut simulated.clone().map_steps(untyped_steps);
-        SimulateReport::new(Given::new(&system), campaign, simulated, effort, observer)
-    }
-
-    /// Finishes the failures of a simulation, and builds its report. Those that are not confirmed
-    /// are removed from `simulated`.
-    #[inline]
-    pub(crate) fn new(
-        given: Given<'_>,
-        campaign: &Campaign,
-        simulated: &mut Simulation,
-        effort: Option<Effort>,
-        observer: &mut dyn Observer,
-    ) -> SimulateReport {
-        let owned = |name: &&'static str| (*name).to_string();
-        let scenario = &given.simulation.applied_to(given.scenario);
-
-        let (mut failures, mut notes) = (Vec::new(), Vec::new());
-        let sequel = simulated.sequel.clone();
-        // Each is rendered at once, because shrinking the next may use up a time limit.
-        retain_confirmed(given.scenario, simulated, |failure| {
-            let finished =
-                finish_run(failure, &campaign.plans, sequel.as_deref(), given, effort, observer)?;
-            if let Some(found) = &finished
-                && failures.is_empty()
-                && found.file.steps != failure.trace
-            {
-                notes.extend(early_timeout::early_timeout_note(&found.scenario, &found.file.steps));
-            }
-            failures.push(
-                FailureReport::new(scenario, failure).with_counterexample(finished, observer),
-            );
-            Ok(())
-        });
-
-        finish_simulated(simulated, given, observer);
-        simulated.notes.extend(notes);
-        let mut failures = failures.into_iter();
-        SimulateReport {
-            system: SystemReport::of(scenario).only(campaign.only.as_deref()),
-            verdict: simulated_verdict(scenario, simulated),
-            seed: campaign.seed,
-            runs: simulated.runs,
-            plans: campaign.plans.in_words(),
-            twice: campaign.twice,
-            failures: simulated.failures,
-            virtual_micros: simulated.lasted.as_micros(),
-            tally: simulated.tally,
-            goals: simulated.goals.iter().map(|(name, runs)| (owned(name), *runs)).collect(),
-            marks: simulated.marks.clone(),
-            untested: to_strings(
-                &limitations::simulated_facts(scenario, campaign, simulated).notes,
-            ),
-            unserved: simulated.one_unserved.map(|before| campaign.first + before),
-            digest: format!("{:016x}", simulated.digest),
-            measured: Measured::in_scenario(scenario, &simulated.measures),
-            failure: failures.next(),
-            other_failures: failures.collect(),
-        }
-    }
-}
-
 impl FailureReport {
     /// Builds a report from what a campaign file records about a failed run, apart from its steps.
     pub(crate) fn from_saved(
@@ -423,7 +275,7 @@ impl FailureReport {
     }
 
     /// Builds the report of a failed run, without its counterexample.
-    fn new(scenario: &AnyScenario, failure: &Failure) -> FailureReport {
+    pub(crate) fn new(scenario: &AnyScenario, failure: &Failure) -> FailureReport {
         // The file of a stall counts the starts of nodes as steps.
         let starts = if failure.stalls { 0 } else { initial_step_count(&failure.trace) };
         FailureReport {
@@ -443,12 +295,12 @@ impl FailureReport {
 
     pub(crate) fn with_counterexample(
         mut self,
-        finished: Option<Finished>,
+        finished: Option<&Finished>,
         observer: &dyn Observer,
     ) -> FailureReport {
         if let Some(found) = finished {
             self.tries = found.shrinking.tries;
-            self.stages = found.shrinking.stages;
+            self.stages.clone_from(&found.shrinking.stages);
             self.counterexample =
                 Some(CounterexampleReport::new(&found.scenario, &found.file, observer));
         }

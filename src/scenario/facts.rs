@@ -8,6 +8,7 @@ use serde::Serialize;
 use crate::protocol::{ClientId, Span};
 use crate::scenario::Violation;
 use crate::scenario::bounds::Assumption;
+use crate::scenario::summary::Summary;
 use crate::scenario::unreplayable::UnreplayableRun;
 use crate::scenario::verdict::Omission;
 use crate::util::words::pluralize;
@@ -65,6 +66,7 @@ pub struct Facts {
     pub(crate) stopped_recovery: Vec<Omission>,
     /// The invariants that a search has left open, because their failure needs timers out of order.
     pub(crate) needs_order: Vec<&'static str>,
+    pub(crate) summary: Summary,
 }
 
 /// How far a check got with a property.
@@ -363,6 +365,19 @@ pub enum Note {
     /// although `overtaken` is due before it.
     #[non_exhaustive]
     TimersOutOfOrder { invariant: String, node: String, timer: String, overtaken: String },
+    /// What a result takes for granted. A pass lists the `brief` form among its assumptions.
+    #[non_exhaustive]
+    Assumed { text: String, brief: String },
+    /// A remark that reveals no gap in a check, so that reports print it only on request.
+    Detail(String),
+}
+
+impl Note {
+    /// Returns an assumption that is short enough for the line of assumptions.
+    pub(crate) fn assumed(text: impl Into<String>) -> Note {
+        let text = text.into();
+        Note::Assumed { brief: text.clone(), text }
+    }
 }
 
 /// The most inputs whose values a note shows.
@@ -474,7 +489,10 @@ impl fmt::Display for Note {
             Note::WholeStates => f.write_str(
                 "to search in less memory, set Transitions::STORAGE to StateStorage::COMPACT",
             ),
-            Note::Advice(text) | Note::Other(text) => f.write_str(text),
+            Note::Advice(text)
+            | Note::Assumed { text, .. }
+            | Note::Detail(text)
+            | Note::Other(text) => f.write_str(text),
         }
     }
 }

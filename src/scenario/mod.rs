@@ -66,6 +66,7 @@ pub(crate) mod sampled_inputs;
 pub(crate) mod simulation;
 pub(crate) mod states;
 mod step_monitor;
+pub(crate) mod summary;
 pub(crate) mod temporal;
 pub(crate) mod text;
 pub(crate) mod undecided;

@@ -141,7 +141,7 @@ pub(crate) fn caveats(scenario: &AnyScenario, by: CheckedBy) -> Vec<Note> {
         let maps_states = invariant.refinement().is_some_and(RefinementKind::maps_states);
         if by == CheckedBy::Exploration && maps_states && scenario.nodes > 1 {
             let note = format!("`{name}`: its mapping turns off symmetry reduction and sleep sets");
-            caveats.push(Note::Other(note));
+            caveats.push(Note::Detail(note));
         }
     }
     let recovers = scenario.has_invariant(InvariantKind::Recovers)

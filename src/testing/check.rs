@@ -5,25 +5,17 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use crate::check::fix::FixRequest;
-use crate::check::known::Occurrences;
-use crate::check::report::{Finding, Report};
-use crate::check::{CheckRequest, Warnings, check_scenario};
-use crate::counterexample::finish::Given;
+use crate::check::{CheckReport, CheckRequest};
 use crate::counterexample::{Counterexample, FoundBy};
 use crate::protocol::{Protocol, Saved};
 use crate::scenario::audit::KnownViolation;
-use crate::scenario::facts::{Facts, Note};
-use crate::scenario::verdict::{Evidence, Verdict};
+use crate::scenario::facts::Note;
 use crate::scenario::{DETERMINISTIC, Scenario};
-use crate::system::replay::exceeded_bounds;
 use crate::system::untyped::AnyScenario;
-use crate::testing::engines::{from_exploration, from_simulation, use_this_machine};
 use crate::testing::error::TestError;
-use crate::testing::outcome::{Details, FinishedFinding, Outcome, Source};
-use crate::testing::pass::PassReport;
 use crate::testing::progress::TestObserver;
-use crate::testing::{Checked, LimitReached, Recheck, SimulationOptions, WarningKind};
-use crate::util::words::to_strings;
+use crate::testing::settings::{Settings, default_effort, run_request, use_this_machine};
+use crate::testing::{Checked, LimitReached, Recheck, WarningKind};
 
 /// The time after which the default budget counts as spent, however slow the handlers are.
 pub(super) const DEFAULT_TIME: Duration = Duration::from_secs(300);
@@ -107,7 +99,6 @@ pub struct CheckOptions {
     /// Where these are `None`, the environment decides.
     seed: Option<u64>,
     budget: Option<f64>,
-    known: Vec<KnownViolation>,
     denies_warnings: bool,
     /// Applies only to the check of a fix.
     recheck: Recheck,
@@ -210,7 +201,7 @@ impl CheckOptions {
     /// properties, and a search of recovery that meets a known violation is inconclusive.
     #[doc(alias("keep_going", "expected failure"))]
     pub fn known_violation(mut self, invariant: &str, text: &str) -> Self {
-        self.known.push(KnownViolation { invariant: invariant.into(), text: text.into() });
+        self.request.known.push(KnownViolation { invariant: invariant.into(), text: text.into() });
         self
     }
 
@@ -268,7 +259,7 @@ impl CheckOptions {
         self.setting_aside(declared)?;
         Ok(FixRequest {
             request: self.prepare(&declared.name)?.0,
-            known: &self.known,
+            known: &self.request.known,
             recheck: self.recheck,
             has_own_effort: self.budget.is_some() || self.request.runs.is_some(),
             ..FixRequest::new(declared, timer_type)
@@ -277,14 +268,14 @@ impl CheckOptions {
 
     /// Returns a copy of the scenario in which all engines continue past the known violations.
     fn setting_aside(&self, scenario: &AnyScenario) -> Result<AnyScenario, TestError> {
-        for KnownViolation { invariant, .. } in &self.known {
+        for KnownViolation { invariant, .. } in &self.request.known {
             scenario.require_property(invariant).map_err(TestError::UnknownProperty)?;
             if invariant == DETERMINISTIC || !scenario.temporal_names(Some(invariant)).is_empty() {
                 return Err(TestError::CannotSetAside(invariant.clone()));
             }
         }
         Ok(AnyScenario {
-            protocol: scenario.protocol.setting_aside(&self.known),
+            protocol: scenario.protocol.setting_aside(&self.request.known),
             ..scenario.clone()
         })
     }
@@ -319,7 +310,7 @@ impl CheckOptions {
     }
 
     /// Returns a note with the environment variables that have changed the request.
-    fn environment_note(&self, request: &CheckRequest) -> Option<Note> {
+    fn environment_note(&self, request: &CheckRequest, report: &CheckReport) -> Option<Note> {
         let mut variables = Vec::new();
         if self.seed.is_none() && request.seed != self.request.seed {
             variables.push(format!("{SEED_ENV_VAR}={}", request.seed));
@@ -328,7 +319,8 @@ impl CheckOptions {
             variables.push(format!("{BUDGET_ENV_VAR}={}", request.budget));
         }
         let note = format!("to repeat this check, set {}", variables.join(" "));
-        (!variables.is_empty()).then_some(Note::Other(note))
+        let note = if report.passes() { Note::Detail(note) } else { Note::Other(note) };
+        (!variables.is_empty()).then_some(note)
     }
 
     /// Says how to look further than the request.
@@ -346,92 +338,32 @@ impl CheckOptions {
     }
 }
 
-/// Runs the check, and finishes its counterexample.
 fn run_check(
     scenario: &AnyScenario,
     timer_type: &'static str,
     options: &CheckOptions,
-) -> Result<Outcome, TestError> {
-    let (request, mut observer) = options.prepare(&scenario.name)?;
-    let observer = &mut observer;
-    let report =
-        check_scenario(options.setting_aside(scenario)?, timer_type, request.clone(), observer);
-    let report = report.map_err(|error| TestError::of_check(&scenario.name, error))?;
+) -> Result<(CheckReport, Settings), TestError> {
+    let (mut request, mut observer) = options.prepare(&scenario.name)?;
+    request.shrinking = Some(default_effort(scenario));
+    let scenario = &options.setting_aside(scenario)?;
+    let (mut report, mut settings) = run_request(scenario, timer_type, &request, &mut observer)?;
 
-    let lacks_only_proof = report.lacks_only_proof();
-    let passed = report.pass();
-    let Report { simulation, effort_to_find, .. } = report;
-    let given = Given { simulation, effort_to_find, ..request.given(&report.declared) };
-    let (mut finding, covered) = match report.finding {
-        Finding::Explored(mut explored) => {
-            let finding = from_exploration(&report.scenario, &mut explored, given, None, observer);
-            (finding, report.sampled.with_search(&explored))
-        }
-        Finding::Simulated(campaign, mut simulated) => {
-            let options = SimulationOptions::new(campaign.runs, campaign.seed);
-            let finding = from_simulation(given, &options, &campaign, &mut simulated, observer);
-            (finding, report.sampled)
-        }
-        Finding::Unfinished(_) => unreachable!("only a declared search continues"),
-    };
-    add_notes(&mut finding, options, &request);
-    add_known(&mut finding, &report.known, scenario);
+    let seed = report.counterexamples.first().and_then(|it| seed_note(options, &request, &it.file));
+    report.facts.notes.extend(seed);
+    let environment = options.environment_note(&request, &report);
+    report.facts.notes.extend(environment);
 
-    let mut further = Vec::new();
-    let holds = finding.details.verdict_except_known.holds();
-    if !holds {
-        further.push(match observer.limits.reached() {
+    if report.passes() && !report.verdict.holds() {
+        settings.further.push(match observer.limits.reached() {
             Some(LimitReached::Time(_)) => "CheckOptions::time allows more time".to_string(),
             _ => options.advice_after_pass(&request),
         });
     }
-    if !request.warnings.knockouts && passed.may_have_knockouts() {
-        further.push(KNOCKOUTS_ADVICE.to_string());
+    if report.passes() && report.may_have_knockouts && !request.warnings.knockouts {
+        settings.further.push(KNOCKOUTS_ADVICE.to_string());
     }
-
-    let warnings = match holds || lacks_only_proof {
-        true => passed.warnings(timer_type, &request, observer),
-        false => Warnings::default(),
-    };
-    finding.take_violation(&warnings);
-    let has_known = report.known.iter().any(|known| known.first.is_some());
-    let pass = PassReport {
-        summary: report.summary,
-        bounds: to_strings(&scenario.exploration_bounds()),
-        further,
-        has_known,
-        warnings,
-        denies_warnings: options.denies_warnings,
-    };
-    let source = Source::Check { lacks_only_proof, pass };
-    Ok(Outcome { finding, covered, source })
-}
-
-/// Adds notes on the other engine, the seed and the environment, and a caveat for too few runs.
-fn add_notes(finding: &mut FinishedFinding, options: &CheckOptions, request: &CheckRequest) {
-    let Details { facts, caveats, .. } = &mut finding.details;
-    if let Some((shrunk, file)) = &finding.counterexample {
-        explain_why_search_missed(shrunk, file, facts);
-        facts.notes.extend(seed_note(options, request, file));
-    }
-    facts.notes.extend(options.environment_note(request));
-
-    let shortfall = facts.notes.iter().find(|note| matches!(note, Note::FewRuns { .. }));
-    caveats.extend(shortfall.map(Note::to_string));
-}
-
-/// Reports the known violations. They still fail `assert_holds` and `assert_no_violation`.
-fn add_known(finding: &mut FinishedFinding, known: &[Occurrences], scenario: &AnyScenario) {
-    let Details { facts, caveats, .. } = &mut finding.details;
-    caveats.extend(to_strings(known));
-    facts.notes.extend(to_strings(known).into_iter().map(Note::Other));
-    for first in known.iter().filter_map(|known| known.first.clone()) {
-        facts.properties.retain(|(name, _)| *name != first.invariant);
-        if !matches!(finding.verdict, Verdict::Violated { .. }) {
-            let evidence = Evidence { violation: Some(first), ..Evidence::default() };
-            finding.verdict = evidence.verdict_in(scenario);
-        }
-    }
+    settings.denies_warnings = options.denies_warnings;
+    Ok((report, settings))
 }
 
 /// Returns a note if the seed in a counterexample is not the one that repeats its check.
@@ -447,27 +379,6 @@ fn seed_note(
     };
     let note = format!("{setting} repeats this check; the run's seed {derived} is derived from it");
     (derived != request.seed).then_some(Note::Other(note))
-}
-
-/// Records why a search could not have found a counterexample, if that is so.
-fn explain_why_search_missed(scenario: &AnyScenario, file: &Counterexample, facts: &mut Facts) {
-    if file.found_by == FoundBy::Explore {
-        return;
-    }
-    if file.run.is_some() {
-        let note = "a simulated run may have more faults than the bounds allow a search";
-        facts.notes.push(Note::Other(note.to_string()));
-    } else {
-        // A simulated trace has steps, which show exactly which bounds it exceeds.
-        facts.exceeded_bounds = exceeded_bounds(scenario, &file.steps);
-        if !facts.exceeded_bounds.is_empty() {
-            facts.notes.push(Note::Other(format!(
-                "this trace is beyond the bounds of the search ({}), though another may be within \
-                 them; CheckOptions::no_simulation looks only there",
-                to_strings(&facts.exceeded_bounds).join("; ")
-            )));
-        }
-    }
 }
 
 fn is_budget(factor: &f64) -> bool {

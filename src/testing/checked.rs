@@ -1,8 +1,12 @@
 //! The result of a check in a test, and the assertions on it.
 
-use std::sync::OnceLock;
+use std::fmt;
+use std::sync::{Arc, OnceLock};
 
+use crate::check::CheckReport;
+use crate::check::report::Finding;
 use crate::counterexample::Counterexample;
+use crate::counterexample::finish::Finished;
 use crate::explain::{CompactDiagram, Highlights, RenderedTrace};
 use crate::explore::coverage::Coverage;
 use crate::protocol::{Protocol, Saved};
@@ -10,20 +14,20 @@ use crate::scenario::Scenario;
 use crate::scenario::facts::Facts;
 use crate::scenario::verdict::Verdict;
 use crate::system::untyped::{AnyProtocol, AnyScenario};
-use crate::testing::coverage::describe_coverage;
 use crate::testing::engines::run_simulation;
-use crate::testing::failure::{Novelty, save_and_describe, save_and_mention};
 use crate::testing::goal_trace::trace_to_goal;
-use crate::testing::outcome::{Details, Outcome, Source};
-use crate::testing::pass::describe_warnings;
 use crate::testing::progress::{fail, print_captured, print_uncaptured};
-use crate::testing::undecided::save_and_draw_undecided;
+use crate::testing::settings::{Settings, wants_details};
+use crate::testing::text::ResultText;
 use crate::testing::warnings::describe_denial;
 use crate::testing::{CheckSize, Warning};
 
 /// The result of [`Scenario::check`], [`Scenario::explore`] or [`Scenario::simulate`]. Call
 /// [`assert_holds`](Checked::assert_holds), [`assert_no_violation`](Checked::assert_no_violation) or
 /// [`assert_violates`](Checked::assert_violates) on it.
+///
+/// It is displayed as the text of `assert_no_violation`, and saves no file then. `{:#}` adds the details, as
+/// `SPLITBRAIN_DETAILS=1` does for assertions.
 ///
 /// # Example
 ///
@@ -69,7 +73,7 @@ use crate::testing::{CheckSize, Warning};
 /// });
 /// let failed = bounded.invariant(small).check();
 /// assert_eq!(failed.assert_violates("small").steps.len(), 2);
-/// println!("{}", failed.diagram().unwrap().to_text());
+/// println!("{failed}");
 /// ```
 #[derive(Clone, Debug)]
 #[must_use = "a check has no effect unless you assert on its result"]
@@ -84,17 +88,18 @@ pub struct Checked<P: Protocol = AnyProtocol> {
     /// The violations of other invariants, if a search has looked for all.
     others: Vec<(Scenario<P>, Counterexample<P>)>,
     scenario: Scenario<P>,
-    details: Details,
-    source: Source,
+    report: Arc<CheckReport>,
+    settings: Settings,
     /// The result of the simulation without added runs, once it is needed.
     repeated: OnceLock<Option<Box<Checked<P>>>>,
 }
 
 impl<P: Protocol> Checked<P> {
-    /// Converts an outcome to the protocol of `original`, which is the scenario that was checked.
-    pub(super) fn new(original: &Scenario<P>, outcome: Outcome) -> Self {
-        let typed = |(scenario, file): (AnyScenario, Counterexample)| {
-            let (mut scenario, file) = (original.with_nodes(scenario.nodes), file.typed::<P>());
+    /// Converts a report to the protocol of `original`, which is the scenario that was checked.
+    pub(super) fn new(original: &Scenario<P>, (report, settings): (CheckReport, Settings)) -> Self {
+        let typed = |Finished { scenario, file, .. }: &Finished| {
+            let (mut scenario, file) =
+                (original.with_nodes(scenario.nodes), file.clone().typed::<P>());
             // A check may have widened the bounds of the scheduler.
             if let Some((wider, _)) = scenario.protocol.runtime().widened()
                 && wider == file.protocol
@@ -104,15 +109,14 @@ impl<P: Protocol> Checked<P> {
             (scenario, file)
         };
 
-        let Outcome { finding, covered, source } = outcome;
         Checked {
-            verdict: finding.verdict,
-            covered,
-            counterexample: finding.counterexample.map(typed),
-            others: finding.others.into_iter().map(typed).collect(),
+            verdict: report.verdict_with_known(),
+            covered: report.size,
+            counterexample: report.counterexamples.first().map(typed),
+            others: report.counterexamples.iter().skip(1).map(typed).collect(),
             scenario: original.clone(),
-            details: finding.details,
-            source,
+            report: Arc::new(report),
+            settings,
             repeated: OnceLock::new(),
         }
     }
@@ -120,12 +124,12 @@ impl<P: Protocol> Checked<P> {
 
 impl<P: Saved> Checked<P> {
     /// Asserts that the check finished, no invariant was violated, and every goal was reached.
-    /// The bounds, the assumptions and notes on what may not have been exercised are printed, for
-    /// `--nocapture`.
+    /// What is proved of each property, the bounds and the assumptions are printed, for
+    /// `--nocapture`. `SPLITBRAIN_DETAILS=1` adds the sizes, the advice and all other notes.
     ///
-    /// If a bound cut behaviours off from a temporal property, a refinement was checked for safety
-    /// only, a timer may wait forever for a crashed node, or a check has too few simulated runs, one
-    /// line says so even without `--nocapture`. So does each [warning](Checked::warnings).
+    /// The pass shows even without `--nocapture` if it has a [warning](Checked::warnings), a bound cut
+    /// behaviours off from a temporal property, a refinement was checked for safety only, states were
+    /// compared by keys, or there were too few simulated runs.
     ///
     /// For an example, see [`Checked`](Checked#example).
     ///
@@ -136,7 +140,7 @@ impl<P: Saved> Checked<P> {
     #[doc(alias = "assert_properties")]
     #[track_caller]
     pub fn assert_holds(&self) {
-        self.assert_pass(&self.verdict);
+        self.assert_pass(&self.verdict, Required::Holds);
     }
 
     /// Like [`assert_holds`](Checked::assert_holds), but also accepts a [`check`](Scenario::check)
@@ -154,7 +158,7 @@ impl<P: Saved> Checked<P> {
     /// there is a violation. The result of `explore` or `simulate` must hold.
     #[track_caller]
     pub fn assert_no_violation(&self) {
-        self.assert_pass_or_sample(&self.verdict);
+        self.assert_pass(&self.verdict, Required::NoViolation);
     }
 
     /// Like [`assert_no_violation`](Checked::assert_no_violation), but accepts the
@@ -164,7 +168,7 @@ impl<P: Saved> Checked<P> {
     /// As `assert_no_violation` for the other runs, or if there are none.
     #[track_caller]
     pub fn assert_no_violation_except_known(&self) {
-        self.assert_pass_or_sample(&self.details.verdict_except_known);
+        self.assert_pass(&self.report.verdict, Required::NoViolation);
     }
 
     /// Like [`assert_holds`](Checked::assert_holds), but accepts the
@@ -175,7 +179,7 @@ impl<P: Saved> Checked<P> {
     /// As `assert_holds` for the other runs, or if there are none.
     #[track_caller]
     pub fn assert_holds_except_known(&self) {
-        self.assert_pass(&self.details.verdict_except_known);
+        self.assert_pass(&self.report.verdict, Required::Holds);
     }
 
     /// Asserts that the invariant called `invariant` is violated, and returns the counterexample.
@@ -195,14 +199,7 @@ impl<P: Saved> Checked<P> {
     pub fn assert_violates(&self, invariant: &str) -> &Counterexample<P> {
         self.scenario.require_property(invariant).unwrap_or_else(|why| panic!("{why}"));
 
-        let Some((scenario, file)) = &self.counterexample else {
-            let (headline, verdict) = (&self.details.headline, &self.verdict);
-            fail(&format!(
-                "`{invariant}` should be violated\n{headline}\n{verdict}{}",
-                self.notes()
-            ));
-        };
-        let mut files = [file].into_iter().chain(self.others.iter().map(|(_, file)| file));
+        let mut files = self.counterexample.iter().chain(&self.others).map(|(_, file)| file);
         if let Some(file) = files.find(|file| file.invariant == invariant) {
             return file;
         }
@@ -210,13 +207,15 @@ impl<P: Saved> Checked<P> {
             return preempted;
         }
 
-        let other = self.save_failure(scenario, file);
-        panic!("`{invariant}` should be violated, but another invariant is\n{other}")
+        let other = if self.counterexample.is_some() { ", but another invariant is" } else { "" };
+        let scenario = self.scenario.erased_saved();
+        let text = self.text(&scenario, &self.verdict, Required::NoViolation).to_text();
+        fail(&format!("`{invariant}` should be violated{other}\n{}", text.trim_end()))
     }
 
     /// Returns the bounds, notes and omissions that qualify the verdict.
     pub fn facts(&self) -> &Facts {
-        &self.details.facts
+        &self.report.facts
     }
 
     /// Returns the warnings of a [`check`](Scenario::check) that passes: what its scenario did not ask.
@@ -226,19 +225,15 @@ impl<P: Saved> Checked<P> {
     /// [`CheckOptions::allow`](super::CheckOptions::allow) turns one off, and
     /// [`deny_warnings`](super::CheckOptions::deny_warnings) makes them fail the test.
     pub fn warnings(&self) -> &[Warning] {
-        match &self.source {
-            Source::Check { pass, .. } => &pass.warnings.found,
-            Source::Simulation { warnings, .. } => &warnings.found,
-            Source::Exploration { .. } => &[],
-        }
+        &self.report.warnings.found
     }
 
     /// Returns the coverage of the search, if
     /// [`ExploreOptions::coverage`](crate::explore::ExploreOptions::coverage) has asked for it.
     /// Assertions print it, for `--nocapture`.
     pub fn coverage(&self) -> Option<&Coverage> {
-        let Source::Exploration { coverage } = &self.source else { return None };
-        coverage.as_ref()
+        let Finding::Explored(explored) = &self.report.finding else { return None };
+        explored.coverage.as_ref()
     }
 
     /// Returns the counterexample as a trace that can be rendered as text or as a diagram.
@@ -259,7 +254,7 @@ impl<P: Saved> Checked<P> {
     #[doc(alias("witness", "discovery"))]
     #[track_caller]
     pub fn trace_to(&self, goal: &str) -> Option<RenderedTrace> {
-        let limits = (self.covered.states, self.details.time_limit);
+        let limits = (self.covered.states, self.settings.time_limit);
         match trace_to_goal(&self.scenario.erased_saved(), goal, limits) {
             Ok(trace) => trace,
             Err(why) => panic!("the scenario `{}`: {why}", self.scenario.name),
@@ -280,78 +275,45 @@ impl<P: Saved> Checked<P> {
         Some(file.to_svg(scenario, &Highlights::USUAL))
     }
 
+    /// Prints a pass, or else fails the test.
     #[track_caller]
-    fn assert_pass_or_sample(&self, verdict: &Verdict) {
-        if verdict.holds() || !self.lacks_only_proof(verdict) {
-            return self.assert_pass(verdict);
-        }
-        self.print_pass(verdict);
-    }
+    fn assert_pass(&self, verdict: &Verdict, required: Required) {
+        let scenario = self.scenario.erased_saved();
+        let result = self.text(&scenario, verdict, required);
+        let text = result.to_text();
 
-    #[track_caller]
-    fn assert_pass(&self, verdict: &Verdict) {
-        if verdict.holds() {
-            return self.print_pass(verdict);
-        }
-
-        let outcome = match &self.counterexample {
-            Some((scenario, file)) => self.save_failure(scenario, file),
-            None => verdict.to_string(),
-        };
-        let hint = if self.counterexample.is_none() && self.lacks_only_proof(&self.verdict) {
-            "\nnote: only the proof is missing, so `assert_no_violation` accepts this result"
+        if !result.printer().is_pass() {
+            fail(text.trim_end());
+        } else if self.settings.denies_warnings && !self.warnings().is_empty() {
+            fail(&describe_denial(&text, self.warnings()));
+        } else if result.needs_attention() {
+            print_uncaptured(&text);
         } else {
-            ""
-        };
-        fail(&format!("{outcome}{}{hint}\nscenario {}", self.notes(), self.details.headline))
+            print_captured(&text);
+        }
     }
 
-    fn lacks_only_proof(&self, verdict: &Verdict) -> bool {
-        !matches!(verdict, Verdict::Violated { .. })
-            && matches!(self.source, Source::Check { lacks_only_proof: true, .. })
-    }
-
-    /// Prints a pass. Of a proof, only the caveats and the warnings show without `--nocapture`.
-    #[track_caller]
-    fn print_pass(&self, verdict: &Verdict) {
-        let (name, holds) = (&self.scenario.name, verdict.holds());
-        match &self.source {
-            Source::Check { pass, .. } => {
-                let result = pass.result_and_warnings(name, holds);
-                if pass.denies_warnings && !self.warnings().is_empty() {
-                    fail(&describe_denial(&result, self.warnings()));
-                }
-                let coverage = pass.coverage(&self.details.facts.notes);
-                match holds {
-                    false => print_uncaptured(&(result + &coverage)),
-                    true if pass.has_warnings() => {
-                        print_uncaptured(&result);
-                        print_captured(&coverage);
-                    }
-                    true => print_captured(&(result + &coverage)),
-                }
-            }
-            Source::Exploration { .. } | Source::Simulation { .. } => {
-                print_captured(&format!(
-                    "{verdict}{}\nscenario {}\n",
-                    self.notes(),
-                    self.details.headline
-                ));
-            }
-        }
-        if let Source::Simulation { warnings, .. } = &self.source
-            && !(warnings.found.is_empty() && warnings.unfinished.is_empty())
-        {
-            print_uncaptured(&format!("{name}: holds\n{}", describe_warnings(warnings, None)));
-        }
-        if holds && !self.details.caveats.is_empty() {
-            print_uncaptured(&format!("{name}: {}\n", self.details.caveats.join("; ")));
+    /// Returns the text of an assertion.
+    fn text<'a>(
+        &'a self,
+        scenario: &'a AnyScenario,
+        verdict: &'a Verdict,
+        required: Required,
+    ) -> ResultText<'a> {
+        ResultText {
+            scenario,
+            report: &self.report,
+            settings: &self.settings,
+            verdict,
+            accepts_sample: required == Required::NoViolation,
+            details: wants_details(),
+            saves: true,
         }
     }
 
     /// Returns the violation of `invariant` that the simulation finds with fewer kinds of run.
     fn preempted_counterexample(&self, invariant: &str) -> Option<&Counterexample<P>> {
-        let Source::Simulation { preempted: Some(options), .. } = &self.source else { return None };
+        let options = self.settings.preempted.as_ref()?;
         let simulate = || {
             let repeated = run_simulation(&self.scenario.erased_saved(), options).ok()?;
             Some(Box::new(Checked::new(&self.scenario, repeated)))
@@ -364,27 +326,20 @@ impl<P: Saved> Checked<P> {
             repeated.preempted_counterexample(invariant)
         }
     }
+}
 
-    /// Saves a counterexample that the check has found, and returns its failure message.
-    fn save_failure(&self, scenario: &Scenario<P>, file: &Counterexample<P>) -> String {
-        let time = self.details.time_limit;
-        let mut text =
-            save_and_describe(&scenario.erased_saved(), &file.untyped(), Novelty::New, time);
-        for (scenario, file) in &self.others {
-            text += &save_and_mention(&scenario.erased_saved(), &file.untyped());
-        }
-        text
+impl<P: Saved> fmt::Display for Checked<P> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let scenario = self.scenario.erased_saved();
+        let asserted = self.text(&scenario, &self.verdict, Required::NoViolation);
+        let result = ResultText { details: f.alternate(), saves: false, ..asserted };
+        f.write_str(result.to_text().trim_end())
     }
+}
 
-    /// Returns what follows the verdict: undecided runs, notes and coverage.
-    fn notes(&self) -> String {
-        let draw = |run| save_and_draw_undecided(&self.scenario.erased_saved(), run);
-        let runs = self.details.facts.undecided_runs.iter().map(|it| format!("\n\n{}", draw(it)));
-        let notes = self.details.facts.notes.iter().map(|note| format!("\nnote: {note}"));
-        let coverage =
-            self.coverage().map(|coverage| describe_coverage(&self.scenario.erased(), coverage));
-        let unreplayable =
-            self.details.facts.unreplayable_run.iter().map(|run| format!("\n\n{run}\n"));
-        unreplayable.chain(runs).chain(notes).chain(coverage).collect()
-    }
+/// What an assertion requires.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Required {
+    Holds,
+    NoViolation,
 }

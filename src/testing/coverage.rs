@@ -8,7 +8,7 @@ use crate::util::words::pluralize;
 
 /// Describes what happened, what never did, and what makes the state space large.
 pub(super) fn describe_coverage(scenario: &AnyScenario, coverage: &Coverage) -> String {
-    let mut text = "\ncoverage, in distinct handler calls:".to_string();
+    let mut text = "coverage, in distinct handler calls:".to_string();
     let width = coverage.kinds.iter().map(|kind| columns::width(&kind.name)).max().unwrap_or(0);
     for KindCount { sort, name, calls, idle, nodes, .. } in &coverage.kinds {
         let nodes = Vec::from_iter(nodes.iter().map(|node| scenario.node_name(*node))).join(", ");

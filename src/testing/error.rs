@@ -25,8 +25,8 @@ pub(super) enum TestError {
 }
 
 impl TestError {
-    pub(super) fn invalid(scenario: &str, reason: impl Into<String>) -> TestError {
-        TestError::InvalidScenario { scenario: scenario.to_string(), reason: reason.into() }
+    fn invalid(scenario: &str, reason: String) -> TestError {
+        TestError::InvalidScenario { scenario: scenario.to_string(), reason }
     }
 
     pub(super) fn of_check(scenario: &str, error: CheckError) -> TestError {

@@ -40,16 +40,9 @@ pub(super) fn save_and_describe(
     novelty: Novelty,
     time: Duration,
 ) -> String {
-    // A diagram would end at the first step that differs.
-    if file.invariant == DETERMINISTIC
-        && !scenario.runtime_kind().is_programs()
-        && replay_all(scenario, &file.steps).is_err()
-    {
-        let heading = heading(scenario, file, &file.render(scenario));
-        let steps =
-            UnreplayableRun::new(scenario, &file.failure(scenario), &file.steps).last_steps();
+    if let Some(text) = describe_unreplayable(scenario, file) {
         return printable(&format!(
-            "{heading}\n{steps}\n\nnot saved, because these steps are not replayable\n"
+            "{text}\n\nnot saved, because these steps are not replayable\n"
         ));
     }
 
@@ -81,6 +74,32 @@ pub(super) fn save_and_mention(scenario: &AnyScenario, file: &Counterexample) ->
         "\n`{}` is also violated, after {steps}: {reason}\n{saved}\n",
         file.invariant
     ))
+}
+
+/// Returns the failure message of a counterexample, with all its steps and without saving it.
+#[inline]
+pub(super) fn describe_violation(scenario: &AnyScenario, file: &Counterexample) -> String {
+    describe_unreplayable(scenario, file).unwrap_or_else(|| {
+        let trace = match file.timeline(scenario) {
+            Some(timeline) => timeline.summary().to_string(),
+            None => file.diagram(scenario).to_text(),
+        };
+        format!("{}\n\n{}\n", heading(scenario, file, &file.render(scenario)), trace.trim_end())
+    })
+}
+
+/// Lists the last steps of a run that no replay repeats. A diagram would end at the first that differs.
+#[inline]
+fn describe_unreplayable(scenario: &AnyScenario, file: &Counterexample) -> Option<String> {
+    if file.invariant != DETERMINISTIC
+        || scenario.runtime_kind().is_programs()
+        || replay_all(scenario, &file.steps).is_ok()
+    {
+        return None;
+    }
+    let heading = heading(scenario, file, &file.render(scenario));
+    let steps = UnreplayableRun::new(scenario, &file.failure(scenario), &file.steps).last_steps();
+    Some(format!("{heading}\n{steps}"))
 }
 
 /// Saves the views of a counterexample beside its file, and returns its failure message.

@@ -57,7 +57,14 @@ fn simulate_to(
     let mut simulated =
         simulate(derived, &campaign, Sampler::Both, Extras::default(), observer).ok()?;
     let (given, effort) = (Given::new(derived), Some(Effort::default()));
-    let found = finish_simulation(&mut simulated, &campaign.plans, given, effort, observer)?;
+    let found = finish_simulation(
+        &mut simulated,
+        &campaign.plans,
+        given,
+        effort,
+        &mut |_, _, _| {},
+        observer,
+    )?;
 
     let is_goal = found.file.invariant == goal && !found.violation().is_panic();
     is_goal.then_some((found.file.nodes, found.file.steps))

@@ -11,8 +11,8 @@
 //!
 #![doc = include_str!("details.md")]
 
-// `check` and `engines` run a scenario, and return an `outcome` or an `error`.
-// `checked` asserts on an outcome, `failure`, `pass`, `warnings` and `coverage` word it, and `files`
+// `check` and `engines` build a request from their options, and `settings` runs it or returns an `error`.
+// `checked` asserts on its report. `text`, `failure`, `warnings` and `coverage` word that, and `files`
 // saves a counterexample. `undecided` saves an undecided run, and `goal_trace` finds a run to a goal.
 // `progress` observes the work, within the limits of `watch` and `memory`.
 // `regression` replays saved files, and `real_system` compares a scenario with an implementation.
@@ -28,12 +28,12 @@ mod goal_trace;
 mod keys;
 pub(crate) mod memory;
 mod options;
-mod outcome;
-mod pass;
 pub(crate) mod profile;
 mod progress;
 mod real_system;
 mod regression;
+mod settings;
+mod text;
 mod undecided;
 mod warnings;
 pub(crate) mod watch;

@@ -9,6 +9,24 @@ pub(crate) fn pluralize(number: impl Display, noun: &str) -> String {
     format!("{number} {noun}{s}")
 }
 
+/// Formats a number with thousands separators: `1,234,567`.
+pub fn count(number: u64) -> String {
+    let digits = number.to_string();
+    let mut grouped = String::new();
+    for (index, digit) in digits.chars().enumerate() {
+        if index > 0 && (digits.len() - index).is_multiple_of(3) {
+            grouped.push(',');
+        }
+        grouped.push(digit);
+    }
+    grouped
+}
+
+/// Formats a count with thousands separators and its noun: `1 step`, `2,000 steps`.
+pub fn quantity(number: u64, noun: &str) -> String {
+    pluralize(count(number), noun)
+}
+
 /// Formats each item.
 pub(crate) fn to_strings(items: &[impl ToString]) -> Vec<String> {
     items.iter().map(ToString::to_string).collect()

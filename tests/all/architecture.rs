@@ -56,11 +56,11 @@ const FOLDERS: [&str; 16] = [
     "explore",
     "shrink",
     "counterexample",
+    "report",
+    "check",
     "play",
     "conformance",
-    "report",
     "catalog",
-    "check",
     "testing",
 ];
 

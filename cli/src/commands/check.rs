@@ -6,12 +6,13 @@ pub(super) mod warnings;
 use std::collections::BTreeMap;
 
 use splitbrain::catalog::{AnyModel, Request};
+use splitbrain::internal::check::print::print_note;
 use splitbrain::internal::check::{CheckRequest, ModelCheck, ModelReport};
 use splitbrain::internal::memory::cores;
 use splitbrain::report::Facts;
 use splitbrain_summary::{Overview, Summary};
 
-use super::simulate::CampaignRequest;
+use super::campaign_report::{self, CampaignRequest};
 use super::warnings::ignored_parameters;
 use super::{CheckOutput, explore, short_check, simulate, title};
 use crate::arguments::{Check, Invocation};
@@ -74,6 +75,8 @@ fn check_model(
 ) -> Result<(), CliError> {
     warn_of_omitted_faults(session, model, &check);
 
+    let is_brief =
+        Overview::is_needed(check.scenarios.len()) && flags.bug.is_none() && !session.details;
     let mut printer = ModelPrinter::new(&check);
     while let Some(index) = check.next_turn(interrupted() || session.closed) {
         let (selection, request) = check.scenarios[index].clone();
@@ -90,7 +93,7 @@ fn check_model(
             totals.warnings.add(model, &selection, warnings, &flags.saving);
         }
 
-        let mut summary = Summary::of(&report).filter(|_| flags.bug.is_none() && !session.details);
+        let mut summary = Summary::of(&report).filter(|_| is_brief);
         // Dropping the watcher clears its progress line, which must precede any output.
         let output = match (violation, report) {
             (Some(found), _) => {
@@ -105,16 +108,17 @@ fn check_model(
             }
             (_, ModelReport::Simulated(result)) => {
                 if let Some(summary) = &mut summary {
-                    summary.warn(&ignored_parameters(model, &selection));
+                    summary.warn(ignored_parameters(model, &selection));
                 }
                 let campaign = request.campaign().expect("a simulated scenario has a campaign");
                 let asked = CampaignRequest {
                     model,
                     request: &selection,
                     campaign: &campaign,
+                    flags: None,
                     warnings: Vec::new(),
                 };
-                simulate::save_and_format(session, asked, result, watcher, None, &flags.saving)?
+                campaign_report::save_and_format(session, asked, result, watcher, &flags.saving)?
             }
             (_, ModelReport::Unfinished(facts)) => {
                 drop(watcher);
@@ -126,7 +130,7 @@ fn check_model(
         };
 
         let is_violated = output.code == exit::VIOLATED;
-        totals.summarized |= summary.is_some();
+        totals.summarized |= output.code == exit::HOLDS && !session.details;
         printer.print_result(session, index, output, summary)?;
 
         if is_violated && !request.keep_going {
@@ -178,7 +182,7 @@ struct ModelPrinter {
 impl ModelPrinter {
     fn new(check: &ModelCheck<'_>) -> ModelPrinter {
         ModelPrinter {
-            overview: Overview::brief(&check.systems),
+            overview: Overview::new(&check.systems),
             seconds: vec![0.0; check.scenarios.len()],
             outputs: BTreeMap::new(),
             has_failed: false,
@@ -256,11 +260,7 @@ fn format_advice(
     let title = title(model, request);
     page.headline(Tone::Unsure, &format!("? {title}, explored: no verdict within the budget"));
     undecided_runs(&mut page, facts);
-    for note in facts.notes.iter().map(ToString::to_string) {
-        let mut lines = note.lines();
-        page.row("note", lines.next().unwrap_or_default());
-        lines.for_each(|code| page.unwrapped_row("", code.trim_start()));
-    }
+    facts.notes.iter().for_each(|note| print_note(&mut page, note));
     page.row("next", "the search continues; Ctrl-C or --time ends it");
     page
 }

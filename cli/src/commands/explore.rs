@@ -15,7 +15,7 @@ use splitbrain::{Omission, Verdict};
 use super::undecided::save_undecided;
 use super::{CheckOutput, file_name, title};
 use crate::arguments::{Explore, Invocation, SaveFlags};
-use crate::print::{self, Page};
+use crate::print::{self, Page, Printer};
 use crate::progress::{MORE_MEMORY, Watcher, memory_limit, require_measured_memory};
 use crate::session::{CliError, Session, exit, verdict_code};
 
@@ -35,6 +35,7 @@ pub(super) fn explore(
         (None, Some(bug)) => bug.explored.0,
         (None, None) => model.first_for(Engine::Explore)?.name,
     };
+
     let request = invocation.request(scenario, explore.bug.as_deref());
     let request = Request { depth: explore.depth, ..request };
     let only = explore.only.as_deref().map(|name| as_declared(model, &request, name));
@@ -42,6 +43,26 @@ pub(super) fn explore(
     if let Some(address) = explore.web {
         return serve(session, model, &request, address);
     }
+
+    let options = explore_options(session, model, scenario, explore, only)?;
+    let report = search(session, (model, &request), explore, &options, bug)?;
+    if let Some(process) = explore.large.process.filter(|process| *process > 0) {
+        return format_for_follower(session, &request, &report, process)?.print(session);
+    }
+
+    let mut output = save_and_format(session, model, &request, &report, &explore.saving)?;
+    add_rows_of_flags(&mut output, (model, &request), options.limits(), &report);
+    output.print(session)
+}
+
+/// Converts the flags to options, and joins the other processes of the search.
+fn explore_options(
+    session: &mut Session<'_>,
+    model: &dyn AnyModel,
+    scenario: &str,
+    explore: &Explore,
+    only: Option<String>,
+) -> Result<ExploreOptions, CliError> {
     let large = &explore.large;
     if let Some(dir) = large.resume.as_ref().filter(|dir| large.is_leader() && !has_checkpoint(dir))
     {
@@ -53,8 +74,10 @@ pub(super) fn explore(
     if large.spill.is_some() {
         require_measured_memory("--spill")?;
     }
+
     let hosts = large.hosts.as_deref().zip(large.process);
     let peers = hosts.map(|(file, process)| join(session, file, process)).transpose()?;
+
     // States must move to disk before the whole process reaches its limit.
     let used = resident().filter(|_| !large.no_spill).unwrap_or(0);
     let limits = Limits {
@@ -75,27 +98,40 @@ pub(super) fn explore(
         symmetric: explore.symmetric.clone(),
         ..Limits::default()
     };
+
     let reduce =
         explore.reduce || !explore.no_reduce && model.reduced_scenarios().contains(&scenario);
-    let options = ExploreOptions::from(limits).reduce(reduce);
-    let mut watcher = Watcher::new(&title(model, &request), &explore.resources, session.progress)?;
+    Ok(ExploreOptions::from(limits).reduce(reduce))
+}
+
+/// Runs the search, and says on standard error what became of its checkpoint.
+fn search(
+    session: &mut Session<'_>,
+    (model, request): (&dyn AnyModel, &Request),
+    Explore { large, resources, .. }: &Explore,
+    options: &ExploreOptions,
+    bug: Option<&BugInfo>,
+) -> Result<ExploreReport, CliError> {
+    let mut watcher = Watcher::new(&title(model, request), resources, session.progress)?;
     watcher.offer_reduce_flag();
     watcher.set_checkpoint_interval(large.checkpoint_every);
+
     let limits = options.limits();
-    let report =
-        model.explore_using(&request, &options, &mut watcher).map_err(|error| match error {
-            // The cause may be the checkpoint or another process, rather than the scenario.
-            Error::Scenario(reason) if limits.checkpoint.is_some() || limits.peers.is_some() => {
-                CliError(reason)
-            }
-            error => CliError::from(error),
-        })?;
-    let report = match bug
-        .filter(|_| limits.only.is_none() && !limits.all_invariants && large.is_leader())
-    {
-        Some(bug) => prefer_promised(model, &request, &options, bug, report, &mut watcher),
-        None => report,
+    let mut report = match model.explore_using(request, options, &mut watcher) {
+        // The cause may be the checkpoint or another process, rather than the scenario.
+        Err(Error::Scenario(reason)) if limits.checkpoint.is_some() || limits.peers.is_some() => {
+            return Err(CliError(reason));
+        }
+        report => report?,
     };
+    if let Some(bug) = bug
+        && limits.only.is_none()
+        && !limits.all_invariants
+        && large.is_leader()
+    {
+        report = prefer_promised(model, request, options, bug, report, &mut watcher);
+    }
+
     let (has_resumed, remedy) = (watcher.has_resumed(), watcher.remedy());
     drop(watcher);
     if has_resumed && report.verdict.holds() {
@@ -108,19 +144,36 @@ pub(super) fn explore(
     if !has_resumed && report.transitions > 0 && large.resume.is_some() && large.is_leader() {
         session.eprintln("warning: no checkpoint was complete, so the search started over");
     }
-    let report = with_remedy(report, remedy, session.json);
-    if let Some(process) = large.process.filter(|process| *process > 0) {
-        let code = verdict_code(&report.verdict, request.bug.as_deref());
-        let mut page = Page::new(session.colour);
-        print::headline(&mut page, Engine::Explore, &report.system, &report.verdict);
-        print::reasons(&mut page, &report.verdict);
-        page.row("report", "process 0 prints it");
-        let mut value = serde_json::to_value(&report.verdict)?;
-        value["process"] = json!(process);
-        value["exit_code"] = json!(code);
-        return CheckOutput { page, value, code, save_error: None }.print(session);
-    }
-    let mut output = save_and_format(session, model, &request, &report, &explore.saving)?;
+    Ok(with_remedy(report, remedy, session.json))
+}
+
+/// Formats the result of a process other than the first, which prints the whole report.
+fn format_for_follower(
+    session: &Session<'_>,
+    request: &Request,
+    report: &ExploreReport,
+    process: usize,
+) -> Result<CheckOutput, CliError> {
+    let mut page = Page::new(session.colour);
+    let printer = Printer::new(&report.verdict, report.facts(), false);
+    printer.headline(&mut page, &report.system, Engine::Explore);
+    printer.reasons(&mut page);
+    page.row("report", "process 0 prints it");
+
+    let code = verdict_code(&report.verdict, request.bug.as_deref());
+    let mut value = serde_json::to_value(&report.verdict)?;
+    value["process"] = json!(process);
+    value["exit_code"] = json!(code);
+    Ok(CheckOutput { page, value, code, save_error: None })
+}
+
+/// Adds the rows that only `explore` has, because they are about its flags.
+fn add_rows_of_flags(
+    output: &mut CheckOutput,
+    (model, request): (&dyn AnyModel, &Request),
+    limits: &Limits,
+    report: &ExploreReport,
+) {
     let page = &mut output.page;
     if limits.only.is_none() && !limits.all_invariants {
         name_promised(page, model, &report.system, &report.verdict);
@@ -136,9 +189,8 @@ pub(super) fn explore(
         page.row("fingerprint", &note);
     }
     if limits.coverage {
-        print::coverage::print(page, &report, &model.node_names(&request));
+        print::coverage::print(page, report, &model.node_names(request));
     }
-    output.print(session)
 }
 
 /// Returns the report of a search for the invariant that `bug` is known to violate, if the `first`

@@ -1,6 +1,7 @@
 //! The commands, one file each.
 
 mod bugs;
+mod campaign_report;
 mod check;
 #[cfg(feature = "histories")]
 mod check_isolation;

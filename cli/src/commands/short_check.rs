@@ -2,12 +2,12 @@
 
 use serde_json::json;
 use splitbrain::catalog::{AnyModel, Request};
-use splitbrain::report::{CounterexampleReport, SystemReport};
+use splitbrain::report::{CounterexampleReport, Facts, SystemReport};
 use splitbrain::{Evidence, Violation};
 
 use super::{CheckOutput, file_name, title};
 use crate::arguments::SaveFlags;
-use crate::print::{Page, Tone, counterexample, reasons};
+use crate::print::{Page, Printer, Tone, counterexample};
 use crate::session::{CliError, Session, exit};
 
 /// Saves the counterexample, and formats the report.
@@ -29,7 +29,7 @@ pub(super) fn save_and_format(
     let (mut page, style) = (Page::new(session.colour), session.style(model));
     page.fit(style.width);
     page.headline(Tone::Bad, &format!("✗ {}, in a short check: violated", title(model, request)));
-    reasons(&mut page, &verdict);
+    Printer::new(&verdict, &Facts::default(), false).reasons(&mut page);
     counterexample::expected(&mut page, found, &style);
     counterexample::size(&mut page, found, None, &system.bounds);
     counterexample::diagram(&mut page, found, &style);

@@ -4,30 +4,21 @@ use std::path::Path;
 use std::time::Duration;
 
 use serde_json::json;
-use splitbrain::Verdict;
 use splitbrain::catalog::{AnyModel, Engine, Error, Request};
-use splitbrain::internal::check::Warnings;
 use splitbrain::internal::memory::cores;
-use splitbrain::internal::write_whole;
-use splitbrain::report::{Facts, FailureReport, SimulateReport};
 use splitbrain::shrink::Effort;
-use splitbrain::simulate::{Campaign, PacedRuns, Plans, Preset, RunId, Sampler, Until};
-use splitbrain_summary::RunCounts;
+use splitbrain::simulate::{Campaign, Plans, Preset, RunId, Sampler};
 
+use super::campaign_report::{CampaignReport, CampaignRequest, save_and_format};
 use super::check::warnings::WarningList;
-use super::undecided::save_undecided;
 use super::{CheckOutput, file_name, shards, short_check, warnings};
 use crate::announced::AnnouncedPlan;
-use crate::arguments::{CampaignFlags, Invocation, SaveFlags, Simulate, SimulationFlags};
+use crate::arguments::{CampaignFlags, Invocation, Simulate, SimulationFlags};
 use crate::campaign_file::{CampaignFile, SavedCampaign};
 use crate::files::read_input;
-use crate::parameters::format_value;
-use crate::print::command::Command;
-use crate::print::simulate::Context;
-use crate::print::{self, Page, metrics, report};
-use crate::programs::{Programs, plan_path};
+use crate::programs::Programs;
 use crate::progress::Watcher;
-use crate::session::{CliError, Session, exit, verdict_code};
+use crate::session::{CliError, Session, exit};
 use crate::values::{month_warning, run_argument};
 
 /// Simulates a scenario.
@@ -82,9 +73,11 @@ pub(super) fn simulate_scenario(
     }
     shards::check_flags(simulate)?;
     check_sampler(simulate, &plans)?;
+
     if simulate.print_plan {
         return print_plan(session, model, &request, &plans, simulate);
     }
+
     let mut campaign = simulate.long.apply_to(Campaign {
         plans,
         first: simulate.long.sampler().run_number(simulate.first_run),
@@ -100,6 +93,7 @@ pub(super) fn simulate_scenario(
         }
         return shards::run(session, model, &request, &campaign, shard, path, simulate);
     }
+
     let merged = shards::merge(session, model, &request, &mut campaign, &simulate.long)?;
     let tries = simulate.shrink_tries.unwrap_or(Effort::default().tries);
     let effort = (!simulate.no_shrink).then(|| Effort { tries, ..Effort::default() });
@@ -107,6 +101,7 @@ pub(super) fn simulate_scenario(
     let (flags, save_flags) = (&simulate.long, &simulate.saving);
     let has_saved_runs =
         campaign.from.is_some() || flags.campaign.as_ref().is_some_and(|path| path.exists());
+
     let title = format!("{} {}", model.name(), scenario_label(session, &request));
     let mut watcher = Watcher::new(&title, &simulate.resources, session.progress)?;
     watcher.threads = campaign.threads;
@@ -115,17 +110,19 @@ pub(super) fn simulate_scenario(
         let name = file_name(model.name(), &request.scenario, "announced");
         AnnouncedPlan::new(save_flags.save.as_ref(), name, programs.command(session.program))
     });
+
     let (mut result, file_error) =
         run_campaign(session, model, &request, &mut campaign, effort, flags, &mut watcher)?;
     if let Some(system) = merged {
         result.0 = system.apply_to(result.0);
     }
+
     let is_assumed = has_saved_runs && result.0.verdict.holds() && session.programs.is_none();
     let mut short = WarningList::default();
     if result.0.verdict.holds() {
         // A campaign with a budget of time has no number of runs.
         let made = Campaign { runs: result.0.runs, from: None, ..campaign.clone() };
-        let found = Warnings::of_model_simulation(model, &request, &made, &mut watcher);
+        let found = model.simulation_warnings(&request, &made, &mut watcher);
         if let Some(found) = found.violation(&watcher) {
             drop(watcher);
             let output = short_check::save_and_format(session, model, &request, &found, save_flags);
@@ -133,9 +130,16 @@ pub(super) fn simulate_scenario(
         }
         short.add(model, &request, found, save_flags);
     }
+
     let warnings = short.sentences();
-    let asked = CampaignRequest { model, request: &request, campaign: &campaign, warnings };
-    let output = save_and_format(session, asked, result, watcher, Some(simulate), save_flags)?;
+    let asked = CampaignRequest {
+        model,
+        request: &request,
+        campaign: &campaign,
+        flags: Some(simulate),
+        warnings,
+    };
+    let output = save_and_format(session, asked, result, watcher, save_flags)?;
     if is_assumed {
         session.eprintln("note: the saved runs are assumed to be of the same code");
     }
@@ -155,7 +159,7 @@ pub(super) fn warn_of_omitted_fault(
     }
 }
 
-fn scenario_label(session: &Session<'_>, request: &Request) -> String {
+pub(super) fn scenario_label(session: &Session<'_>, request: &Request) -> String {
     session.programs.map_or(request.scenario.clone(), Programs::label)
 }
 
@@ -232,9 +236,6 @@ fn print_plan(
     Ok(exit::HOLDS)
 }
 
-/// What [`AnyModel::simulate_with`] returns.
-type CampaignReport = (SimulateReport, PacedRuns, Facts);
-
 /// Runs a campaign. With `--campaign`, it resumes from that file, whose results it puts in
 /// `campaign`, and saves its progress there.
 fn run_campaign(
@@ -298,262 +299,7 @@ fn run_campaign(
     }
 }
 
-/// A campaign, and the scenario that it simulates.
-pub(super) struct CampaignRequest<'a> {
-    pub(super) model: &'a dyn AnyModel,
-    pub(super) request: &'a Request,
-    pub(super) campaign: &'a Campaign,
-    /// The warnings of its short check.
-    pub(super) warnings: Vec<String>,
-}
-
-/// Saves the counterexamples of a campaign, and formats its report. `flags` are those of `simulate`.
-pub(super) fn save_and_format(
-    session: &mut Session<'_>,
-    CampaignRequest { model, request, campaign, warnings: short }: CampaignRequest<'_>,
-    (mut report, paced, mut facts): CampaignReport,
-    mut watcher: Watcher,
-    flags: Option<&SimulationFlags>,
-    save_flags: &SaveFlags,
-) -> Result<CheckOutput, CliError> {
-    let plan_file = flags.and_then(|flags| flags.plan.as_deref());
-    let mut save_error = None;
-    // The assumptions of the kernel qualify a pass, and would bury any other result.
-    if session.runs_programs() && !report.verdict.holds() && !session.details {
-        facts.bounds.clear();
-    }
-    if let Verdict::Inconclusive { why, .. } = &mut report.verdict {
-        why.push_str(watcher.remedy());
-    }
-    let announced_plan = watcher.announced_plan.take();
-    drop(watcher);
-    let label = request.bug.as_deref().unwrap_or(&request.scenario);
-    let mut saved: Vec<Option<String>> = Vec::new();
-    for (index, failure) in failures(&report).enumerate() {
-        let Some(found) = &failure.counterexample else {
-            saved.push(None);
-            continue;
-        };
-        // Use a name that differs from exploration's, whose counterexample is often shorter.
-        let name = format!("{}-simulated", file_name(model.name(), label, &found.invariant));
-        let name = if index == 0 { name } else { format!("{name}-{}", index + 1) };
-        let path = session.save(save_flags, &name, found).unwrap_or_else(|cause| {
-            save_error.get_or_insert(cause);
-            None
-        });
-        saved.push(path);
-    }
-    let code = verdict_code(&report.verdict, request.bug.as_deref());
-    let mut page = Page::new(session.colour);
-    if let Err(cause) = save_plans_for_retry(&report, &saved) {
-        save_error.get_or_insert(cause);
-    }
-    // A counterexample replaces it, and an unconfirmed failure does not need it.
-    if let Some(file) = announced_plan.filter(|_| saved.iter().all(Option::is_some)) {
-        file.remove();
-    }
-    let program = session.program;
-    let rerun = |run: u64| {
-        let command = rerun_command(session, model, request, campaign, plan_file);
-        let command = command.option("seed", report.seed).option("first-run", run_argument(run));
-        let command = command.option("runs", 1);
-        match campaign.from.as_ref().filter(|saved| saved.revision_conflict().is_some()) {
-            Some(saved) => format!("{command} # with splitbrain {:?}", saved.release),
-            None => command.to_string(),
-        }
-    };
-    let commands = failures(&report).map(|found| rerun(print::simulate::shrunk_run(found)));
-    let commands: Vec<String> = commands.collect();
-    let first = saved.first().and_then(Option::as_deref);
-    let requested = (campaign.until == Until::Runs).then_some(campaign.runs);
-    let is_paced_only = paced.runs > 0 && RunId::of(campaign.first).is_paced();
-    let timed = if is_paced_only { 0 } else { report.runs };
-    let runs = RunCounts { requested, timed, paced: paced.runs };
-    let first_command = commands.first().cloned().unwrap_or_default();
-    let instead = suggestions(program, model, request, &report.verdict);
-    let unserved = report.unserved.map_or(String::new(), rerun);
-    let clocks = warnings::take_clamped_clocks(&mut facts);
-    let clamped = clocks.iter().map(|clock| warnings::clamped_clock(model, request, clock));
-    let mut warnings = Vec::from_iter(clamped.chain(warnings::ignored_parameters(model, request)));
-    warnings.extend(short);
-    // Programs also look for tools that they can do without.
-    if let Some(programs) = session.programs.filter(|_| !report.verdict.holds()) {
-        warnings.extend(programs.path_advice());
-    }
-    let context = Context {
-        runs,
-        facts: &facts,
-        rerun: first_command,
-        scenario: &scenario_label(session, request),
-        retry: session
-            .programs
-            .zip(first)
-            .map(|(programs, path)| programs.command(program).option("retry", path)),
-        saved: first,
-        unserved: &unserved,
-        suggestions: &instead,
-        warnings: &warnings,
-    };
-    print::simulate::print(&mut page, &report, &context, &session.style(model));
-    let others = saved.get(1..).unwrap_or_default();
-    let other_commands = commands.get(1..).unwrap_or_default();
-    metrics::other_failures(&mut page, session.opener(), &report, others, other_commands);
-    if flags.is_some() && campaign.only.is_none() && report.other_failures.is_empty() {
-        super::explore::name_promised(&mut page, model, &report.system, &report.verdict);
-    }
-    if let Some(plan) = plan_file
-        && session.programs.is_none()
-    {
-        let run = report.failure.as_ref().map_or(campaign.first, |failure| failure.run);
-        let command =
-            with_variant(scenario_command(session, "play", model, request), model, request);
-        let command = command.option("plan", plan).option("seed", campaign.seed);
-        page.unwrapped_row("watch", &command.option("first-run", run_argument(run)).to_string());
-    }
-    if let Some(path) = flags.and_then(|flags| flags.long.report.as_ref()) {
-        let contents = report::Contents {
-            model,
-            report: &report,
-            runs,
-            tail: facts.tail,
-            parameters: &print::parameters(model, &report.system, false),
-            program: session.opener(),
-            saved: &saved,
-            reruns: &commands,
-            suggestions: &instead,
-        };
-        match write_whole(path, &report::page(&contents)) {
-            Ok(()) => {
-                page.gap();
-                page.unwrapped_row("report", &path.display().to_string());
-            }
-            Err(error) => {
-                save_error.get_or_insert(error.into());
-            }
-        }
-    }
-    let mut value = serde_json::to_value(&report)?;
-    value["engine"] = json!("simulate");
-    value["paced"] = json!(paced);
-    value["tail"] = json!(facts.tail);
-    if let Some(counts) = facts.programs {
-        value["programs"] = json!(counts);
-    }
-    value["exit_code"] = json!(code);
-    value["saved"] = json!(first);
-    if !clocks.is_empty() {
-        value["clamped_clocks"] = json!(clocks);
-    }
-    if !warnings.is_empty() {
-        value["warnings"] = json!(warnings);
-    }
-    if !instead.is_empty() {
-        value["instead"] = json!(instead);
-    }
-    for (index, path) in others.iter().enumerate() {
-        value["other_failures"][index]["saved"] = json!(path);
-    }
-    let mut output = CheckOutput { page, value, code, save_error };
-    save_undecided(session, (model, request), &facts.undecided_runs, save_flags, &mut output);
-    Ok(output)
-}
-
-/// Saves the fault plan of each failure of programs beside its counterexample.
-fn save_plans_for_retry(report: &SimulateReport, saved: &[Option<String>]) -> Result<(), CliError> {
-    for (failure, path) in failures(report).zip(saved) {
-        if let (Some(plan), Some(path)) = (&failure.toml, path) {
-            write_whole(&plan_path(path), plan)?;
-        }
-    }
-    Ok(())
-}
-
-/// Returns the commands to suggest if a scenario that is meant for exploration does not hold.
-fn suggestions(
-    program: &str,
-    model: &dyn AnyModel,
-    request: &Request,
-    verdict: &Verdict,
-) -> Vec<String> {
-    if verdict.holds() || is_simulated(model, &request.scenario) {
-        return Vec::new();
-    }
-    let command = |name| Command::new(program, name).name(model.name());
-    let [explore, simulate] = ["explore", "simulate"].map(command);
-    let suggestions = match &request.bug {
-        Some(bug) => [explore.option("bug", bug), simulate.option("bug", bug)],
-        None => {
-            let simulate = match simulated_sibling(model, &request.scenario) {
-                Some(sibling) => simulate.option("scenario", sibling),
-                None => simulate,
-            };
-            [explore.option("scenario", &request.scenario), simulate]
-        }
-    };
-    suggestions.map(|command| command.to_string()).to_vec()
-}
-
-/// Returns a scenario for simulation whose name shares a word with `scenario`.
-fn simulated_sibling(model: &dyn AnyModel, scenario: &str) -> Option<&'static str> {
-    let simulated = model.scenarios().iter().filter(|info| info.engine == Engine::Simulate);
-    let is_related =
-        |name: &&str| name.split('-').any(|it| scenario.split('-').any(|own| own == it));
-    simulated.map(|info| info.name).find(is_related)
-}
-
 /// Returns whether a scenario is meant for simulation. It may be meant for exploration too.
 pub(super) fn is_simulated(model: &dyn AnyModel, scenario: &str) -> bool {
     model.scenarios().iter().any(|info| info.name == scenario && info.engine == Engine::Simulate)
-}
-
-/// Returns the kept failures, the earliest first.
-fn failures(report: &SimulateReport) -> impl Iterator<Item = &FailureReport> {
-    report.failure.iter().chain(&report.other_failures)
-}
-
-/// Returns the command that repeats runs of a campaign, without their seed and numbers.
-fn rerun_command(
-    session: &Session<'_>,
-    model: &dyn AnyModel,
-    request: &Request,
-    campaign: &Campaign,
-    plan_file: Option<&str>,
-) -> Command {
-    let mut command = match session.programs {
-        Some(programs) => programs.command(session.program),
-        None => scenario_command(session, "simulate", model, request),
-    };
-    command = with_variant(command, model, request);
-    command = match (&campaign.plans, plan_file) {
-        (Plans::Given(_), Some(path)) => command.option("plan", path),
-        (Plans::Preset(preset), _) => command.option("preset", preset),
-        (Plans::Given(_), None) | (Plans::Drawn, _) => command,
-    };
-    if let Some(only) = &campaign.only {
-        command = command.option("only", only);
-    }
-    if campaign.twice {
-        command = command.flag("check-determinism");
-    }
-    command
-}
-
-fn scenario_command(
-    session: &Session<'_>,
-    name: &str,
-    model: &dyn AnyModel,
-    request: &Request,
-) -> Command {
-    Command::new(session.program, name).name(model.name()).option("scenario", &request.scenario)
-}
-
-/// Adds the bug and the parameters of a request.
-fn with_variant(mut command: Command, model: &dyn AnyModel, request: &Request) -> Command {
-    if let Some(bug) = &request.bug {
-        command = command.option("bug", bug);
-    }
-    for (name, value) in &request.parameters {
-        command = command.option(name, format_value(model, name, *value));
-    }
-    command
 }

@@ -1,12 +1,11 @@
 //! The report of `explore`.
 
+use splitbrain::Verdict;
 use splitbrain::catalog::Engine;
 use splitbrain::explore::{Fingerprint, ObsoleteMessages, SearchStats, Symmetry};
 use splitbrain::report::ExploreReport;
-use splitbrain::{InvariantKind, Verdict};
-use splitbrain_summary::{describe_bounds, describe_recovery, exploration_notes};
 
-use super::{Page, Style, count, counterexample, headline, quantity, reasons, system};
+use super::{Page, Printer, Style, counterexample, quantity, system};
 
 /// Prints an exploration, with any counterexample first. `saved` has the path of each one.
 pub(crate) fn print(
@@ -17,11 +16,14 @@ pub(crate) fn print(
 ) {
     page.fit(style.width);
     let is_brief = style.is_brief(!report.counterexamples.is_empty());
-    headline(page, Engine::Explore, &report.system, &report.verdict);
-    reasons(page, &report.verdict);
+    let printer = Printer::new(&report.verdict, report.facts(), style.details);
+    printer.headline(page, &report.system, Engine::Explore);
+    printer.reasons(page);
     counterexamples(page, report, saved, style);
     super::undecided_runs(page, report.facts());
-    page.row("covered", &describe_extent(report));
+
+    printer.properties(page);
+    printer.work(page);
     if let Some(reduction) = &report.facts().reduction
         && (style.details || !report.facts().is_reduced() && report.counterexamples.is_empty())
     {
@@ -30,28 +32,20 @@ pub(crate) fn print(
     if style.details {
         page.row("searched", &searched(&report.searched));
     }
-    system(page, Engine::Explore, &report.system, style, is_brief);
-    super::bounds(page, &report.facts().bounds);
-    let mut hit = describe_bounds(&report.facts().bounds_hit);
-    if let Some(first) = hit.first_mut() {
-        first.insert_str(0, "relax these to explore more: ");
-    }
-    // A violation needs no larger search.
-    if style.details || report.counterexamples.is_empty() {
-        page.list("bounds hit", &hit, " · ");
-    }
+    system(page, Engine::Explore, &report.system, style, is_brief || report.verdict.holds());
+    printer.bounds(page);
+
     if style.details || matches!(report.verdict, Verdict::Vacuous { .. }) {
         page.list("goals", &goals(&report.goals), ", ");
     }
-    page.list("after faults", &describe_recovery(report.facts()), " · ");
     if !is_brief {
         page.row("known bug", &marks(report));
     }
-    page.list("note", &exploration_notes(report), " · ");
     let waypoints = report.waypoints.iter();
     let waypoints = waypoints
         .map(|(name, steps)| format!("{name} (after {})", quantity(*steps as u64, "step")));
     page.list("waypoints", &waypoints.collect::<Vec<_>>(), " · ");
+    printer.notes(page);
 }
 
 /// Prints the verdict's counterexample in full, and one line for each of the others.
@@ -80,29 +74,6 @@ fn counterexamples(
         }
     }
     page.gap();
-}
-
-fn describe_extent(report: &ExploreReport) -> String {
-    let reduced = if report.facts().is_reduced() { " of the reduced search" } else { "" };
-    let is_quiescent = |(_, _, kind): &(_, _, String)| kind == InvariantKind::Quiescent.as_str();
-    let mut states = quantity(report.states as u64, "state");
-    if report.system.invariants.iter().any(is_quiescent) {
-        states += &format!(" ({} with no message in flight)", count(report.quiet));
-    }
-    let transitions = quantity(report.transitions, "transition");
-    let sizes = format!("{states}, {transitions}, depth {}{reduced}", report.depth);
-    let end = match (report.exhausted, &report.verdict) {
-        (true, _) => "every schedule within the bounds".to_string(),
-        (false, Verdict::Violated { .. }) => "up to the violation".to_string(),
-        (false, _) => match report.completed {
-            Some(depth) => format!(
-                "incomplete, but includes every schedule of up to {}",
-                quantity(u64::from(depth), "step")
-            ),
-            None => "incomplete".to_string(),
-        },
-    };
-    format!("{sizes}: {end}")
 }
 
 /// Describes the search: its engine, statistics and reductions.

@@ -23,10 +23,10 @@ pub(crate) mod simulate;
 #[cfg(feature = "histories")]
 mod timeline;
 
-use splitbrain::Verdict;
 use splitbrain::catalog::{AnyModel, Engine};
 use splitbrain::explain::RenderedTrace;
-use splitbrain::report::{Assumption, SystemReport};
+pub(crate) use splitbrain::internal::check::print::Printer;
+use splitbrain::report::SystemReport;
 pub(crate) use splitbrain_summary::{INDENT, LABEL_WIDTH, WIDTH, quantity};
 pub use splitbrain_summary::{Page, Tone, count};
 
@@ -58,42 +58,7 @@ fn pluralize(number: usize, singular: &str, plural: &str) -> String {
     format!("{} {}", count(number as u64), if number == 1 { singular } else { plural })
 }
 
-/// Prints the headline of a verdict.
-pub(crate) fn headline(page: &mut Page, engine: Engine, system: &SystemReport, verdict: &Verdict) {
-    let bug = system.bug.as_ref().map(|bug| format!(" with bug {bug}")).unwrap_or_default();
-    let (tone, sign, word) = match (verdict, &system.bug) {
-        (Verdict::Holds { .. }, None) => (Tone::Good, "✓", "holds"),
-        // Simulation cannot prove that the bug is unreachable.
-        (Verdict::Holds { .. }, Some(_)) if engine == Engine::Simulate => {
-            (Tone::Unsure, "?", "not found in these runs")
-        }
-        (Verdict::Holds { .. }, Some(_)) => {
-            (Tone::Unsure, "?", "not reachable within these bounds")
-        }
-        (Verdict::Violated { .. }, _) => (Tone::Bad, "✗", "violated"),
-        (Verdict::Inconclusive { .. }, _) => (Tone::Unsure, "?", "inconclusive"),
-        (Verdict::Vacuous { .. }, _) => (Tone::Unsure, "∅", "vacuous"),
-    };
-    let SystemReport { model, scenario, .. } = system;
-    let mode = catalog::engine_label(engine);
-    page.headline(tone, &format!("{sign} {model} {scenario}{bug}, {mode}: {word}"));
-}
-
-/// Prints the reason for a verdict.
-pub(crate) fn reasons(page: &mut Page, verdict: &Verdict) {
-    match verdict {
-        Verdict::Holds { .. } => {}
-        Verdict::Violated { invariant, reason } => {
-            page.row("violated", &format!("{invariant}: {reason}"));
-        }
-        Verdict::Inconclusive { why: message, .. } => page.row("why", message),
-        Verdict::Vacuous { missing } => {
-            page.row("why", &format!("never reached: {}", missing.join(", ")));
-        }
-    }
-}
-
-/// Prints the invariants that were checked, unless the report `is_brief`, and the parameters.
+/// Prints the invariants that were checked, unless the report `omits_invariants`, and the parameters.
 ///
 /// Parameters at their defaults need `--details`. A model has one list for all its scenarios and
 /// both engines, and some have no effect on a given check.
@@ -102,7 +67,7 @@ pub(crate) fn system(
     engine: Engine,
     system: &SystemReport,
     style: &Style,
-    is_brief: bool,
+    omits_invariants: bool,
 ) {
     let invariants: Vec<String> = system.invariants.iter().map(|(name, ..)| name.clone()).collect();
     match &system.only {
@@ -115,7 +80,7 @@ pub(crate) fn system(
                 &format!("{only}; another is reported only if the search met a violation"),
             );
         }
-        None if is_brief => {}
+        None if omits_invariants => {}
         None => page.list("invariants", &invariants, ", "),
     }
     page.list("parameters", &parameters(style.model, system, style.details), ", ");
@@ -141,19 +106,6 @@ pub(crate) fn parameters(model: &dyn AnyModel, system: &SystemReport, all: bool)
     let shown = system.parameters.iter().filter(|(name, value)| all || !is_default(name, **value));
     let format = if all { format_setting } else { explain_setting };
     shown.map(|(name, value)| format(model, name, *value)).collect()
-}
-
-/// Prints the bounds of a check, and then its assumptions.
-pub(crate) fn bounds(page: &mut Page, all: &[Assumption]) {
-    let (mut bounds, mut assumptions) = (Vec::new(), Vec::new());
-    for item in splitbrain_summary::applicable(all) {
-        match item {
-            Assumption::Declared(text) => assumptions.push(text.clone()),
-            bound => bounds.push(format!("{bound:#}")),
-        }
-    }
-    page.list("bounds", &bounds, " · ");
-    page.list("assuming", &assumptions, " · ");
 }
 
 /// Formats the length of a trace: `6 steps`, or `11 steps after a prefix of 14`.

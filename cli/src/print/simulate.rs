@@ -5,13 +5,11 @@ use splitbrain::catalog::Engine;
 use splitbrain::counterexample::FoundBy;
 use splitbrain::report::{Facts, FailureReport, SimulateReport, SystemReport};
 use splitbrain::simulate::{RunId, TailRuns};
-use splitbrain_summary::{RunCounts, describe_notes, fault_kinds};
+use splitbrain_summary::{RunCounts, fault_kinds};
 
 use super::command::Command;
 use super::metrics::metrics;
-use super::{
-    Page, Style, count, counterexample, format_tries, headline, quantity, reasons, system,
-};
+use super::{Page, Printer, Style, count, counterexample, format_tries, quantity, system};
 
 /// The number of lines that are printed of a fault plan.
 const PLAN_LINES: usize = 8;
@@ -47,7 +45,9 @@ pub(crate) fn print(
     page.fit(style.width);
     let is_brief =
         !style.details && report.failure.as_ref().is_some_and(|run| run.counterexample.is_some());
-    headline(page, Engine::Simulate, &named, &report.verdict);
+    let printer = Printer::new(&report.verdict, context.facts, style.details);
+    printer.headline(page, &named, Engine::Simulate);
+
     // Shrinking can change the reason. The one at the top must describe the diagram below it.
     match (
         &report.verdict,
@@ -57,10 +57,7 @@ pub(crate) fn print(
             page.row("violated", &format!("{invariant}: {}", found.reason));
             counterexample::expected(page, found, style);
         }
-        (verdict, _) => reasons(page, verdict),
-    }
-    for warning in context.warnings {
-        page.row("warning", warning);
+        _ => printer.reasons(page),
     }
     print_suggestions(page, context.suggestions);
     super::undecided_runs(page, context.facts);
@@ -68,12 +65,14 @@ pub(crate) fn print(
         print_failure(page, failure, context, style);
         page.gap();
     }
+
+    printer.properties(page);
     page.row("covered", &describe_extent(report, context.runs, context.facts.tail));
-    system(page, Engine::Simulate, &report.system, style, is_brief);
+    system(page, Engine::Simulate, &report.system, style, is_brief || report.verdict.holds());
     if !is_brief {
         page.row("progress", &progress(report, context));
     }
-    super::bounds(page, &context.facts.bounds);
+    printer.bounds(page);
     if !is_brief {
         page.row("faults", &faults(report, context.facts));
     }
@@ -83,7 +82,9 @@ pub(crate) fn print(
     if !is_brief {
         page.row("known bug", &marks(report));
     }
-    page.list("note", &describe_notes(context.facts), " · ");
+
+    context.warnings.iter().for_each(|warning| page.row("warning", warning));
+    printer.notes(page);
     if !context.unserved.is_empty() {
         page.unwrapped_row("such a run", context.unserved);
     }

@@ -1,27 +1,7 @@
-//! Formats counts of things, runs and faults.
+//! Formats counts of runs and faults.
 
+use splitbrain::internal::{count, quantity};
 use splitbrain::simulate::Tally;
-
-/// Formats a number with thousands separators: `1,234,567`.
-pub fn count(number: u64) -> String {
-    let digits = number.to_string();
-    let mut grouped = String::new();
-    for (index, digit) in digits.chars().enumerate() {
-        if index > 0 && (digits.len() - index).is_multiple_of(3) {
-            grouped.push(',');
-        }
-        grouped.push(digit);
-    }
-    grouped
-}
-
-/// Formats a count with its noun: `1 step`, `2 steps`.
-pub fn quantity(number: u64, noun: &str) -> String {
-    match number {
-        1 => format!("1 {noun}"),
-        _ => format!("{} {noun}s", count(number)),
-    }
-}
 
 /// The numbers of runs in a simulation.
 #[derive(Clone, Copy)]

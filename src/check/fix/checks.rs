@@ -2,11 +2,10 @@
 
 use std::time::Duration;
 
-use crate::catalog::Engine;
-use crate::check::confirmed::{Confirmed, check_and_confirm};
+use crate::check::confirmed::Confirmed;
 use crate::check::fix::needs::{Case, Scope};
 use crate::check::fix::{FixRequest, Judgement, KeptFile, Observers};
-use crate::check::{CheckError, CheckRequest};
+use crate::check::{CheckError, CheckRequest, Engine};
 use crate::counterexample::Counterexample;
 use crate::observer::Observer;
 use crate::scenario::verdict::Omission;
@@ -150,8 +149,12 @@ impl<'a> CaseCheck<'a> {
             request.threads = observer.threads();
         }
 
-        let mut report =
-            check_and_confirm(self.scenario.clone(), self.fix.timer_type, request, observer)?;
+        let mut report = Confirmed::from(crate::check::run(
+            &self.scenario,
+            self.fix.timer_type,
+            &request,
+            observer,
+        )?);
         if self.scope != Scope::Declared {
             report.forget_goals();
         }

@@ -15,9 +15,8 @@ mod warning;
 
 use std::sync::Arc;
 
-use crate::catalog::{AnyModel, Engine, Request};
-use crate::check::CheckRequest;
-use crate::check::report::{Finding, Report};
+use crate::check::report::{EngineReport, Finding};
+use crate::check::{CheckRequest, Engine};
 use crate::counterexample::Counterexample;
 use crate::observer::Observer;
 use crate::report::{CounterexampleReport, SystemReport};
@@ -98,18 +97,6 @@ impl Warnings {
         outside::repeat_inputs(&mut runner);
         runner.finish()
     }
-
-    /// Runs the short check of a model's simulation that holds.
-    #[inline]
-    pub fn of_model_simulation(
-        model: &dyn AnyModel,
-        request: &Request,
-        campaign: &Campaign,
-        observer: &mut dyn Observer,
-    ) -> Warnings {
-        let of = |(scenario, _)| Warnings::of_simulation(&scenario, campaign, observer);
-        model.erased(request).map(of).unwrap_or_default()
-    }
 }
 
 /// A check that has passed.
@@ -126,7 +113,7 @@ pub(crate) struct Pass {
     drifting: Vec<&'static str>,
 }
 
-impl Report {
+impl EngineReport {
     /// Returns what the warnings of this report need, in case that it passes.
     pub(crate) fn pass(&self) -> Pass {
         let notes = match &self.finding {
@@ -140,7 +127,7 @@ impl Report {
         Pass {
             scenario: self.declared.clone(),
             timers: self.timers.clone(),
-            is_proved: self.summary.is_proved,
+            is_proved: self.is_proved,
             is_simulation: false,
             drifting: notes.iter().filter_map(relies_on_delays).collect(),
         }

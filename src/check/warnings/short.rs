@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use splitbrain_invariants::interrupt::Interrupt;
 
-use crate::catalog::Engine;
+use crate::check::Engine;
 use crate::check::costs::Costs;
 use crate::check::jobs::{Budget, Quota};
-use crate::check::report::{Finding, Report};
+use crate::check::report::{EngineReport, Finding};
 use crate::check::sampling::Sampling;
 use crate::check::turn::{Ending, Turn};
 use crate::check::warnings::{Pass, Warning, WarningKind, Warnings};
@@ -185,7 +185,7 @@ impl ShortCheck<'_> {
         &mut self,
         scenario: &AnyScenario,
         request: CheckRequest,
-    ) -> Result<Report, String> {
+    ) -> Result<EngineReport, String> {
         let report = check_scenario(scenario.clone(), self.timer_type, request, &mut self.observer);
         report.map_err(|error| error.to_string())
     }
@@ -195,7 +195,7 @@ impl ShortCheck<'_> {
         &mut self,
         scenario: &AnyScenario,
         share: Share,
-    ) -> Result<Option<Report>, String> {
+    ) -> Result<Option<EngineReport>, String> {
         if self.request.engine == Some(Engine::Simulate) {
             return Ok(None);
         }
@@ -210,7 +210,7 @@ impl ShortCheck<'_> {
         given: Given<'_>,
         share: Share,
     ) -> Result<Option<Finished>, String> {
-        let Some(Report { scenario, finding: Finding::Explored(mut explored), .. }) =
+        let Some(EngineReport { scenario, finding: Finding::Explored(mut explored), .. }) =
             self.explore(given.scenario, share)?
         else {
             return Ok(None);
@@ -245,7 +245,8 @@ impl ShortCheck<'_> {
         let simulation =
             SimulationSetting::overriding(given.scenario, sampling.scenario().repeats());
         let (given, effort) = (Given { simulation, ..given }, Some(Effort::default()));
-        Ok(finish_simulation(&mut simulated, &campaign.plans, given, effort, &mut self.shrinking()))
+        let (plans, turn) = (&campaign.plans, &mut self.shrinking());
+        Ok(finish_simulation(&mut simulated, plans, given, effort, &mut |_, _, _| {}, turn))
     }
 
     /// Returns the observer that ends the shrinking of a trace.

@@ -13,7 +13,7 @@ use crate::system::untyped::AnyScenario;
 use crate::util::words::escape_controls;
 
 /// How to show the steps of an announced failure.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Debug)]
 pub(crate) struct Preview {
     /// Returns its timeline, which is the work of a later layer.
     pub(crate) render: fn(&AnyScenario, &Failure) -> String,

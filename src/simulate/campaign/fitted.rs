@@ -64,7 +64,7 @@ impl Fitted {
             false => "simulated runs are fitted to the timers",
         };
         let fitted = faults.map(|time| {
-            Note::Other(format!("{cause}: the longest fault phase was {}", in_words(time)))
+            Note::Detail(format!("{cause}: the longest fault phase was {}", in_words(time)))
         });
         let slowest =
             self.slowest_recovery.zip(scenario.simulation.progress.as_ref()).map(|(time, goal)| {
@@ -73,7 +73,7 @@ impl Fitted {
                     Some(deadline) => format!("a deadline of {deadline}"),
                     None => "no deadline (Goal::within)".to_string(),
                 };
-                Note::Other(format!(
+                Note::Detail(format!(
                     "the slowest recovery took {time}; `{}` has {deadline}",
                     goal.name
                 ))

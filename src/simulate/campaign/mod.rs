@@ -251,7 +251,7 @@ pub struct Failure<P: Protocol = AnyProtocol> {
 }
 
 /// The settings of a campaign that only the engine's own callers have.
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Extras<'a> {
     /// Violations that are added to the scenario's known ones.
     pub(crate) known: &'a [KnownViolation],

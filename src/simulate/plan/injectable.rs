@@ -1,6 +1,7 @@
 //! Finds the requested faults that no run can inject.
 
 use crate::protocol::cuts::Cuts;
+use crate::scenario::facts::Note;
 use crate::scenario::verdict::Omission;
 use crate::scenario::{FaultKinds, InvariantKind};
 use crate::simulate::plan::preset::{Plans, Preset};
@@ -134,11 +135,12 @@ pub(crate) fn not_injected(scenario: &AnyScenario, plans: &Plans) -> Option<Omis
 }
 
 /// Returns notes on the faults that are enabled, but limited or without effect.
-pub(crate) fn fault_notes(scenario: &AnyScenario, plans: &Plans) -> Vec<String> {
+pub(crate) fn fault_notes(scenario: &AnyScenario, plans: &Plans) -> Vec<Note> {
     let mut notes = Vec::new();
     if let Plans::Given(plan) = plans {
         if plan.network.is_some() && (plan.loss > 0 || plan.duplication > 0) {
-            notes.push("the plan's `network` replaces its `loss` and `duplication`".to_string());
+            let note = "the plan's `network` replaces its `loss` and `duplication`";
+            notes.push(Note::Other(note.to_string()));
         }
     } else if let Ok(strategy) = PlanStrategy::of(scenario).under(plans, scenario) {
         let requested = strategy.kinds;
@@ -151,18 +153,17 @@ pub(crate) fn fault_notes(scenario: &AnyScenario, plans: &Plans) -> Vec<String> 
             ..FaultKinds::NONE
         };
         if scenario.has_explicit_kinds() && missing != FaultKinds::NONE {
-            notes.push(format!("no node is eligible for {}", missing.describe()));
+            notes.push(Note::Other(format!("no node is eligible for {}", missing.describe())));
         }
         let available = strategy.min_available.of(strategy.nodes);
         if available > 0 {
-            notes.push(format!("faults leave at least {} available", pluralize(available, "node")));
+            let nodes = pluralize(available, "node");
+            notes.push(Note::assumed(format!("faults leave at least {nodes} available")));
         }
     }
     if scenario.clocks.of.len() > 1 {
-        notes.push(format!(
-            "clocks stay at most {} apart",
-            pluralize(scenario.clocks.apart, "tick")
-        ));
+        let ticks = pluralize(scenario.clocks.apart, "tick");
+        notes.push(Note::assumed(format!("clocks stay at most {ticks} apart")));
     }
     notes
 }

@@ -87,7 +87,7 @@ fn print_assumptions(declared: &AnyScenario, mut remarks: Vec<String>) {
         declared.name,
         to_strings(&declared.exploration_bounds()).join("; ")
     );
-    remarks.extend(scenario_notes(declared));
+    remarks.extend(to_strings(&scenario_notes(declared)));
     distinct(remarks).iter().for_each(|note| eprintln!("note: {note}"));
 }
 

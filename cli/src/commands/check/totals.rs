@@ -25,7 +25,7 @@ pub(super) struct Totals {
     pub skipped: u64,
     /// The large scenarios that only `--deep` checks.
     pub skipped_deep: u64,
-    /// Whether a report was replaced by its summary.
+    /// Whether a pass was printed without its details.
     pub summarized: bool,
     pub warnings: WarningList,
     /// The first error in saving a counterexample.

@@ -7,21 +7,22 @@ use std::error::Error;
 use std::io::{self, Write};
 use std::process::ExitCode;
 
-use splitbrain::catalog::{AnyModel, Request};
+use splitbrain::catalog::{AnyModel, Engine, Request};
 use splitbrain::engine::NoObserver;
+use splitbrain::internal::check::print::Printer;
 use splitbrain::internal::check::{CheckRequest, ModelCheck, ModelReport};
 use splitbrain::internal::memory::cores;
-use splitbrain::report::ExploreReport;
+use splitbrain::report::{ExploreReport, SystemReport};
 use splitbrain::{Evidence, Omission, Verdict};
 use splitbrain_raft::RaftModel;
-use splitbrain_summary::{Overview, Page, Summary, describe_bounds};
+use splitbrain_summary::{Overview, Page, Summary};
 
 const MODEL: &dyn AnyModel = &RaftModel;
 
 /// The number of runs of each simulation.
 const RUNS: u64 = 50;
 
-const DETAILS: &str = "--details adds the full bounds, the faults and the times of recovery.";
+const DETAILS: &str = "--details prints each property, the full bounds and the faults.";
 
 /// The exit codes by increasing severity: holds, vacuous, inconclusive and violated.
 const SEVERITY: [u8; 4] = [0, 4, 3, 1];
@@ -68,29 +69,31 @@ fn check(runs: u64, bug: Option<&str>, details: bool, out: &mut dyn Write) -> Re
     (request.simulates, request.runs) = (bug.is_none(), Some(runs));
     let selection = Request { bug: bug.map(String::from), ..Request::default() };
     let mut check = ModelCheck::new(MODEL, &selection, &request)?;
-    let mut overview =
-        if details { Overview::new(&check.systems) } else { Overview::brief(&check.systems) };
+
+    let mut overview = Overview::new(&check.systems);
     let mut codes = Vec::new();
     while let Some(index) = check.next_turn(false) {
         let Some(report) = check.take_turn(&mut NoObserver)? else { continue };
-        let verdict = match (&report, bug) {
+        let (verdict, facts) = match (&report, bug) {
             (ModelReport::Explored(report), Some(bug)) => return show_bug(bug, report, out),
-            (ModelReport::Explored(report), None) => &report.verdict,
-            (ModelReport::Simulated((report, ..)), _) => &report.verdict,
+            (ModelReport::Explored(report), None) => (&report.verdict, report.facts()),
+            (ModelReport::Simulated((report, _, facts)), _) => (&report.verdict, facts),
             _ => continue,
         };
+
         let mut page = Page::new(false);
-        if let Some(summary) = Summary::of(&report) {
-            overview.add(&mut page, summary, None);
-        } else {
-            let (system, _, bounds) = &check.systems[index];
-            overview.add_report(&mut page, &format!("✗ raft {}: {verdict}", system.scenario));
-            page.list("bounds", &describe_bounds(bounds), " · ");
-            page.gap();
+        match Summary::of(&report) {
+            Some(summary) if !details => overview.add(&mut page, summary, None),
+            Some(_) | None => {
+                let (system, engine, _) = &check.systems[index];
+                let whole = whole_report(Printer::new(verdict, facts, details), system, *engine);
+                overview.add_report(&mut page, whole.text());
+            }
         }
         write!(out, "{}", page.text())?;
         codes.push(verdict.exit_code());
     }
+
     let passed = codes.iter().filter(|code| **code == 0).count();
     let total = format!("{} checks: {passed} passed", codes.len());
     if details {
@@ -100,6 +103,17 @@ fn check(runs: u64, bug: Option<&str>, details: bool, out: &mut dyn Write) -> Re
     }
     writeln!(out, "To see a counterexample: cargo run --bin check-raft forgot-vote")?;
     Ok(SEVERITY.into_iter().rfind(|code| codes.contains(code)).ok_or("nothing to check")?)
+}
+
+fn whole_report(printer: Printer<'_>, system: &SystemReport, engine: Engine) -> Page {
+    let mut page = Page::new(false);
+    printer.headline(&mut page, system, engine);
+    printer.reasons(&mut page);
+    printer.properties(&mut page);
+    printer.work(&mut page);
+    printer.bounds(&mut page);
+    printer.notes(&mut page);
+    page
 }
 
 /// Prints the counterexample of a known bug.

@@ -1,21 +1,16 @@
 //! The check of a model: each of its scenarios, with the engine that its table names.
 
-use std::ops::Range;
-
 use crate::catalog::{AnyModel, BugInfo, Engine, Error, Request};
-use crate::check::engines::Check;
-use crate::check::report::{Finding, Report};
+use crate::check::report::Finding;
 use crate::check::scheduler::Scheduler;
 use crate::check::warnings::{Pass, WarningKind, checks_progress};
-use crate::check::{CheckError, CheckRequest, Warnings};
-use crate::counterexample::finish::Given;
+use crate::check::{CheckReport, CheckRequest, Warnings};
 use crate::observer::Observer;
-use crate::report::limitations::simulated_facts;
 use crate::report::{Assumption, ExploreReport, SimulateReport, SystemReport};
 use crate::scenario::facts::{Facts, Note};
 use crate::scenario::failure::needs::SimulationSetting;
-use crate::shrink::Effort;
-use crate::simulate::{PacedRuns, Sampler};
+use crate::scenario::verdict::Verdict;
+use crate::simulate::{Campaign, PacedRuns};
 
 /// The default number of runs of a simulated scenario.
 const RUNS: u64 = 1_000;
@@ -46,9 +41,6 @@ pub struct ModelCheck<'a> {
     scheduler: Scheduler,
     /// The user's setting. The request of an explored scenario never simulates.
     simulation: SimulationSetting,
-    /// The scenarios of an [`AnyModel`] that is implemented by hand. They are hidden in its own
-    /// methods, so each has one turn without a limit.
-    opaque: Range<usize>,
     /// The full name of the protocol's type of timers.
     timer_type: &'static str,
     /// Whether a scenario checks progress, or a warning has said that none does.
@@ -86,17 +78,15 @@ impl<'a> ModelCheck<'a> {
 
             let bounds = model.bounds(&named, engine)?;
             systems.push((model.describe(&named)?, engine, bounds));
-            if let Some((scenario, name_of_type)) = model.erased(&named) {
-                timer_type = name_of_type;
-                is_progress_covered |= checks_progress(&scenario);
-                checks.push(Check::new(scenario, timer_type, narrowed.clone()));
-            }
+
+            let (scenario, name_of_type) = model.erased(&named).expect("it has been built");
+            timer_type = name_of_type;
+            is_progress_covered |= checks_progress(&scenario);
+            checks.push((scenario, narrowed.clone()));
             scenarios.push((named, narrowed));
         }
 
-        // A model exposes either all its scenarios or none.
-        let opaque = checks.len()..scenarios.len();
-        let scheduler = Scheduler::new(checks);
+        let scheduler = Scheduler::new(checks, timer_type);
         let simulation = request.simulation_setting();
         Ok(ModelCheck {
             model,
@@ -105,7 +95,6 @@ impl<'a> ModelCheck<'a> {
             skipped_deep,
             scheduler,
             simulation,
-            opaque,
             timer_type,
             is_progress_covered,
             last_pass: None,
@@ -115,9 +104,6 @@ impl<'a> ModelCheck<'a> {
     /// Returns the index of the scenario that has the next turn. Once the check `is_cancelled`, the
     /// remaining turns only deliver reports.
     pub fn next_turn(&mut self, is_cancelled: bool) -> Option<usize> {
-        if !is_cancelled && !self.opaque.is_empty() {
-            return Some(self.opaque.start);
-        }
         self.scheduler.next_turn(is_cancelled)
     }
 
@@ -131,38 +117,32 @@ impl<'a> ModelCheck<'a> {
     #[inline]
     pub fn take_turn(&mut self, observer: &mut dyn Observer) -> Result<Option<ModelReport>, Error> {
         self.last_pass = None;
-        if let Some(index) = self.opaque.next() {
-            return self.run_opaque(index, observer).map(Some);
-        }
-        let index = self.scheduler.next_turn(false);
-        let report = self.scheduler.take_turn(observer).map_err(CheckError::into_catalog_error)?;
-        let Some(report) = report else { return Ok(None) };
-        let pass = report.holds().then(|| report.pass());
-        let Report { declared, simulation, scenario, finding, only, .. } = report;
-        self.last_pass = index.zip(pass);
+        let index = self.scheduler.next_turn(false).expect("a turn");
+        let report = self.scheduler.take_turn(observer);
+        let Some(mut report) = report.map_err(|error| Error::Scenario(error.to_string()))? else {
+            return Ok(None);
+        };
+        let is_search = match report.finding {
+            Finding::Explored(_) => true,
+            Finding::Simulated(..) => false,
+            Finding::Unfinished(facts) => return Ok(Some(ModelReport::Unfinished(*facts))),
+        };
+        self.last_pass = report.holds().then(|| (index, report.pass()));
 
-        let scheduled = self.scenarios.iter().find(|(it, _)| it.scenario == declared.name);
-        let (request, _) = scheduled.expect("it was scheduled");
-        let given = |simulation| Given { simulation, ..Given::new(&declared) };
-        Ok(Some(match finding {
-            Finding::Explored(mut explored) => {
-                let notes = &mut explored.searched.facts.notes;
-                notes.extend(self.model.prefix_needs(request).map(Note::Advice));
-                notes.extend(self.model.parameter_notes(request, &explored.verdict));
-                let report =
-                    ExploreReport::new(&scenario, &mut explored, given(self.simulation), observer);
-                let system = report.system.clone().only(only.as_deref());
-                ModelReport::Explored(ExploreReport { system, ..report })
-            }
-            Finding::Simulated(campaign, mut simulated) => {
-                simulated.notes.extend(self.model.parameter_notes(request, &simulated.verdict));
-                let (given, effort) = (given(simulation), Some(Effort::default()));
-                let report =
-                    SimulateReport::new(given, &campaign, &mut simulated, effort, observer);
-                let facts = simulated_facts(&scenario, &campaign, &simulated);
-                ModelReport::Simulated((report, simulated.paced, facts))
-            }
-            Finding::Unfinished(facts) => ModelReport::Unfinished(*facts),
+        let (selection, request) = &self.scenarios[index];
+        if is_search {
+            report.simulation = self.simulation;
+        }
+
+        let mut report = report.finish(request, observer);
+        if is_search {
+            report.facts.notes.extend(self.model.prefix_needs(selection).map(Note::Advice));
+        }
+        let report = self.model.with_parameter_notes(selection, report);
+        Ok(Some(if is_search {
+            ModelReport::Explored(report.into_explored(request.only.as_deref(), observer))
+        } else {
+            ModelReport::Simulated(report.into_simulated())
         }))
     }
 
@@ -179,18 +159,32 @@ impl<'a> ModelCheck<'a> {
             warnings.found.iter().any(|it| it.kind() == WarningKind::NoProgress);
         warnings
     }
+}
 
-    /// Checks a scenario to the end, through the model's own methods.
-    fn run_opaque(&self, index: usize, observer: &mut dyn Observer) -> Result<ModelReport, Error> {
-        let (model, (selection, request)) = (self.model, &self.scenarios[index]);
-        Ok(if let Some(campaign) = request.campaign() {
-            let effort = Some(Effort::default());
-            let report = model.simulate_with(selection, &campaign, Sampler::Both, effort, observer);
-            ModelReport::Simulated(report?)
-        } else {
-            let options = request.explore_options();
-            ModelReport::Explored(model.explore_using(selection, &options, observer)?)
-        })
+impl dyn AnyModel + '_ {
+    /// Runs the short check of a simulation that holds.
+    #[doc(hidden)]
+    #[inline]
+    pub fn simulation_warnings(
+        &self,
+        request: &Request,
+        campaign: &Campaign,
+        observer: &mut dyn Observer,
+    ) -> Warnings {
+        let of = |(scenario, _)| Warnings::of_simulation(&scenario, campaign, observer);
+        self.erased(request).map(of).unwrap_or_default()
+    }
+
+    /// Adds what the parameters of `request` rule out. That does not qualify a violation.
+    pub(super) fn with_parameter_notes(
+        &self,
+        request: &Request,
+        mut report: CheckReport,
+    ) -> CheckReport {
+        if !matches!(report.verdict, Verdict::Violated { .. }) {
+            report.facts.notes.extend(self.ruled_out(request));
+        }
+        report
     }
 }
 
@@ -203,14 +197,13 @@ fn scenario_request(
     bug: Option<&BugInfo>,
 ) -> CheckRequest {
     let default_runs = if bug.is_some() { RUNS_FOR_BUG } else { RUNS };
-    CheckRequest {
-        engine: Some(engine),
-        only: bug.map(|bug| bug.invariant.to_string()),
-        reduce: request.reduce || model.reduced_scenarios().contains(&name),
-        simulates: engine == Engine::Simulate,
-        runs: request.runs.or(Some(default_runs)),
-        ..request.clone()
-    }
+    let mut narrowed = request.clone().rendering_all(request.shrinking);
+    narrowed.engine = Some(engine);
+    narrowed.only = bug.map(|bug| bug.invariant.to_string());
+    narrowed.reduce |= model.reduced_scenarios().contains(&name);
+    narrowed.simulates = engine == Engine::Simulate;
+    narrowed.runs = request.runs.or(Some(default_runs));
+    narrowed
 }
 
 /// Returns the names and engines of the scenarios that expose `bug`, or of all, explored ones

@@ -1,7 +1,7 @@
 //! The layout of a report.
 
-use splitbrain::internal::columns::{left_aligned, width, wrap_words};
-use splitbrain::internal::printable;
+use crate::util::columns::{left_aligned, width, wrap_words};
+use crate::util::words::printable;
 
 /// The width of a page.
 pub const WIDTH: usize = 100;
@@ -64,7 +64,7 @@ impl Page {
     }
 
     /// Returns `text` highlighted, if the page has colours.
-    pub(crate) fn paint(&self, tone: Tone, text: &str) -> String {
+    pub fn paint(&self, tone: Tone, text: &str) -> String {
         let code = match tone {
             Tone::Good => "1;32",
             Tone::Bad => "1;31",
@@ -108,7 +108,7 @@ impl Page {
     }
 
     /// Like [`list`](Page::list), with a label that is `columns` wide.
-    pub(crate) fn list_with_width(
+    pub fn list_with_width(
         &mut self,
         columns: usize,
         label: &str,

@@ -1,0 +1,260 @@
+//! Words a result, for tests, commands and `check-raft`.
+//!
+//! A pass has a row for each property (`claims`), then its `bounds`, the notes on what never happened
+//! and its assumptions. Any other result begins with its cause. Callers add the rows that name their
+//! own files and settings. `page` lays the rows out.
+
+mod bounds;
+mod claims;
+mod page;
+
+pub use bounds::{BriefBound, abbreviate_bounds, describe_bounds};
+pub use page::{INDENT, LABEL_WIDTH, Page, Tone, WIDTH};
+
+use crate::check::Engine;
+use crate::report::SystemReport;
+use crate::scenario::bounds::Assumption;
+use crate::scenario::facts::{Facts, Note};
+use crate::scenario::summary::{Claim, Searched};
+use crate::scenario::verdict::Verdict;
+use crate::util::columns::{folded, width};
+
+/// The width of a cause, which fits in two lines of a row.
+const CAUSE_WIDTH: usize = 150;
+
+/// Prints the parts of one result.
+#[derive(Clone, Copy)]
+pub struct Printer<'a> {
+    verdict: &'a Verdict,
+    facts: &'a Facts,
+    /// Whether to print everything.
+    details: bool,
+    is_pass: bool,
+}
+
+impl<'a> Printer<'a> {
+    /// Returns the printer of a result, which passes if it holds.
+    pub fn new(verdict: &'a Verdict, facts: &'a Facts, details: bool) -> Printer<'a> {
+        Printer { verdict, facts, details, is_pass: verdict.holds() }
+    }
+
+    /// Lets a result pass that lacks only a proof.
+    pub(crate) fn accepting_sample(self) -> Printer<'a> {
+        Printer { is_pass: self.is_pass || self.lacks_only_proof(), ..self }
+    }
+
+    pub(crate) fn is_pass(&self) -> bool {
+        self.is_pass
+    }
+
+    pub(crate) fn lacks_only_proof(&self) -> bool {
+        self.facts.summary.lacks_only_proof && !self.is_violated()
+    }
+
+    fn is_violated(&self) -> bool {
+        matches!(self.verdict, Verdict::Violated { .. })
+    }
+
+    /// Returns whether even a test that passes must show the result, because it claims less than
+    /// the test has asked for.
+    pub(crate) fn has_reservations(&self) -> bool {
+        let is_qualified = |claim: &Claim| claim.is_safety_only || claim.has_cut_behaviours;
+        !self.verdict.holds()
+            || self.facts.summary.claims.iter().any(is_qualified)
+            || self.all_notes().into_iter().any(Note::weakens_pass)
+    }
+
+    /// Names the result in a few words.
+    pub(crate) fn result(&self) -> &'static str {
+        let is_searched = |claim: &Claim| claim.searched != Searched::Nothing;
+        match self.verdict {
+            Verdict::Holds { .. } if self.facts.summary.claims.iter().any(is_searched) => "holds",
+            Verdict::Holds { .. } => "holds in the simulated runs",
+            _ if self.is_pass => "no violation found, but no complete proof",
+            Verdict::Violated { .. } => "violated",
+            Verdict::Inconclusive { .. } => "inconclusive",
+            Verdict::Vacuous { .. } => "vacuous",
+        }
+    }
+
+    /// Returns the cause of a result that is no pass, in at most two lines, and its other reasons.
+    pub(crate) fn cause(&self) -> (String, String) {
+        let cause = &self.facts.summary.cause;
+        let reasons = match self.verdict {
+            Verdict::Holds { .. } => return (String::new(), String::new()),
+            Verdict::Violated { invariant, reason } => {
+                return (format!("{invariant}: {reason}"), String::new());
+            }
+            Verdict::Inconclusive { why, .. } => why,
+            Verdict::Vacuous { .. } => cause,
+        };
+
+        match reasons.strip_prefix(cause.as_str()) {
+            Some(_) if width(reasons) <= CAUSE_WIDTH => (reasons.clone(), String::new()),
+            Some(rest) if width(cause) <= CAUSE_WIDTH => {
+                (cause.clone(), rest.trim_start_matches([';', ' ']).to_string())
+            }
+            Some(_) | None => (folded(cause, CAUSE_WIDTH), reasons.clone()),
+        }
+    }
+
+    /// Prints the headline of a model's scenario.
+    pub fn headline(&self, page: &mut Page, system: &SystemReport, engine: Engine) {
+        let SystemReport { model, scenario, bug, .. } = system;
+        let is_simulated = engine == Engine::Simulate;
+        let (tone, sign, result) = match (self.verdict, bug) {
+            (Verdict::Holds { .. }, None) => (Tone::Good, "✓", "holds"),
+            // Simulation cannot prove that the bug is unreachable.
+            (Verdict::Holds { .. }, Some(_)) if is_simulated => {
+                (Tone::Unsure, "?", "not found in these runs")
+            }
+            (Verdict::Holds { .. }, Some(_)) => {
+                (Tone::Unsure, "?", "not reachable within these bounds")
+            }
+            (Verdict::Violated { .. }, _) => (Tone::Bad, "✗", self.result()),
+            (Verdict::Inconclusive { .. }, _) => (Tone::Unsure, "?", self.result()),
+            (Verdict::Vacuous { .. }, _) => (Tone::Unsure, "∅", self.result()),
+        };
+
+        let bug = bug.as_ref().map(|bug| format!(" with bug {bug}")).unwrap_or_default();
+        let mode = if is_simulated { "simulated" } else { "explored" };
+        page.headline(tone, &format!("{sign} {model} {scenario}{bug}, {mode}: {result}"));
+    }
+
+    /// Prints the cause as a row, and then the other reasons.
+    pub fn reasons(&self, page: &mut Page) {
+        let (cause, others) = self.cause();
+        page.row(if self.is_violated() { "violated" } else { "why" }, &cause);
+        page.row("also", &others);
+    }
+
+    /// Prints a row for each property, unless the result is too far from a pass to claim anything.
+    pub fn properties(&self, page: &mut Page) {
+        if self.is_pass || self.lacks_only_proof() {
+            claims::print(page, &self.facts.summary.claims);
+        }
+    }
+
+    /// Prints the size of the search and of the simulation.
+    pub fn work(&self, page: &mut Page) {
+        let summary = &self.facts.summary;
+        page.row("covered", summary.searched.as_deref().unwrap_or_default());
+        page.row("simulated", summary.simulated.as_deref().unwrap_or_default());
+    }
+
+    /// Prints the bounds. Those of a pass are abbreviated.
+    pub fn bounds(&self, page: &mut Page) {
+        page.list("bounds", &self.bounds_in_words(), " · ");
+        if self.is_violated() && !self.details {
+            return;
+        }
+
+        if self.details || !self.is_pass {
+            let mut hit = describe_bounds(&self.facts.bounds_hit);
+            if let Some(first) = hit.first_mut() {
+                first.insert_str(0, "relax these to explore more: ");
+            }
+            page.list("bounds hit", &hit, " · ");
+        }
+        if self.details {
+            let describe = |(name, bound): &_| format!("`{name}` {bound:#}");
+            let recovery = Vec::from_iter(self.facts.recovery.iter().map(describe));
+            page.list("after faults", &recovery, " · ");
+        }
+    }
+
+    fn bounds_in_words(&self) -> Vec<String> {
+        let mut bounds = self.facts.bounds.clone();
+        bounds.retain(|bound| !matches!(bound, Assumption::Declared(_)));
+        if self.details || !self.is_pass {
+            return describe_bounds(&bounds);
+        }
+        let brief = abbreviate_bounds(&bounds).into_iter().filter(|bound| !bound.is_default);
+        brief.map(|bound| bound.text).collect()
+    }
+
+    /// Prints the notes, and then what a pass assumes.
+    pub fn notes(&self, page: &mut Page) {
+        let mut assumptions = Vec::new();
+        for bound in &self.facts.bounds {
+            if let Assumption::Declared(text) = bound {
+                assumptions.push(text.clone());
+            }
+        }
+
+        // The row of a refinement says whether it holds for safety only.
+        for note in self.visible_notes().into_iter().filter(|it| !matches!(it, Note::SafetyOnly(_)))
+        {
+            match note.as_assumption() {
+                Some(assumption) if !self.details => assumptions.push(assumption.to_string()),
+                Some(_) | None => print_note(page, note),
+            }
+        }
+        if self.details || self.is_pass || self.lacks_only_proof() {
+            page.list("assuming", &assumptions, " · ");
+        }
+    }
+
+    /// Returns the notes that are worth printing with this result.
+    pub fn visible_notes(&self) -> Vec<&'a Note> {
+        let is_visible = |note: &&Note| match note {
+            _ if self.details => true,
+            Note::Detail(_)
+            | Note::DeterminismUnchecked
+            | Note::ShortenedRuns { .. }
+            | Note::SlowerRecovery => false,
+            Note::Advice(_) | Note::WholeStates => !self.is_pass,
+            // Otherwise another note says which goals no engine has reached.
+            Note::UnsampledGoals(_) => self.is_pass || self.lacks_only_proof(),
+            // What never happened is irrelevant next to a counterexample.
+            note => !(self.is_violated() && note.is_about_unexercised()),
+        };
+        self.all_notes().into_iter().filter(is_visible).collect()
+    }
+
+    fn all_notes(&self) -> Vec<&'a Note> {
+        let Facts { notes, caveats, summary, .. } = self.facts;
+        let assumed = if self.is_violated() { &[][..] } else { &summary.caveats };
+
+        let mut all = Vec::new();
+        for note in assumed.iter().chain(notes).chain(caveats) {
+            if !all.contains(&note) {
+                all.push(note);
+            }
+        }
+        all
+    }
+}
+
+/// Prints a note. Its further lines are code or a list, which wrapping would spoil.
+pub fn print_note(page: &mut Page, note: &Note) {
+    let text = format!("{note:#}");
+    let mut lines = text.lines();
+    page.row("note", lines.next().unwrap_or_default());
+    lines.for_each(|line| page.unwrapped_row("", line.trim_start()));
+}
+
+impl Note {
+    /// Returns its form in the line of assumptions, if it is one.
+    #[doc(hidden)]
+    pub fn as_assumption(&self) -> Option<&str> {
+        match self {
+            Note::Assumed { brief, .. } => Some(brief),
+            Note::NodesRestart => Some("every crashed node restarts"),
+            _ => None,
+        }
+    }
+
+    /// Returns whether a pass with this note may be wrong, or has had less work than was asked for.
+    fn weakens_pass(&self) -> bool {
+        matches!(
+            self,
+            Note::StateKey(_)
+                | Note::DebugKey
+                | Note::StoppedClock
+                | Note::SharedEntropy
+                | Note::ClampedClock(_)
+                | Note::FewRuns { .. }
+        )
+    }
+}
