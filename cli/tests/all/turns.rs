@@ -69,7 +69,8 @@ fn the_control_characters_of_a_name_are_escaped() {
 fn a_long_scenario_is_finished_and_keeps_its_place() {
     let (code, out) = check(rally("long", MANY, NEVER), rally("small", 5, NEVER), "");
     assert_eq!(code, 0, "{out}");
-    assert!(out.lines().next().is_some_and(|line| line.contains("25,001 states")), "{out}");
+    let first = out.lines().find(|line| line.contains(" states"));
+    assert!(first.is_some_and(|line| line.contains("25,001 states")), "{out}");
 }
 
 #[test]

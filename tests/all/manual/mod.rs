@@ -165,3 +165,16 @@ fn the_index_lists_every_page() {
     unlisted.retain(|page| !listed.contains(page));
     assert_eq!(unlisted, ["docs/README.md"]);
 }
+
+#[test]
+fn one_table_defines_the_verdicts() {
+    let defines = |line: &str| {
+        let mut cells = line.split('|').skip(1).map(str::trim);
+        // The table of exit codes only names them.
+        line.starts_with('|') && cells.any(|cell| cell == "vacuous") && !line.starts_with("| 4 |")
+    };
+    let mut pages = test_support::files::files_below(&Path::new(REPOSITORY).join("docs"));
+    pages.retain(|page| page.extension().is_some_and(|extension| extension == "md"));
+    pages.retain(|page| test_support::files::read_text(page).lines().any(defines));
+    assert_eq!(pages, [Path::new(REPOSITORY).join("docs/verdicts.md")]);
+}

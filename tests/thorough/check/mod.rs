@@ -5,6 +5,7 @@ mod costly_runs;
 mod coverage;
 mod drafts;
 mod false_passes;
+mod passes;
 mod segments;
 mod suggestions;
 mod warnings;

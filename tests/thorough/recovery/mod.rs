@@ -16,7 +16,7 @@ mod protocols;
 mod responses;
 mod soundness;
 mod stability;
-mod undecided;
+pub(crate) mod undecided;
 mod witnesses;
 
 use lock::Lock;

@@ -355,7 +355,10 @@ fn a_short_check_that_a_limit_has_ended_is_not_listed_as_tried() {
     }
     let limited = options().no_simulation().threads(1).time(Duration::from_secs(2));
     let check = || scenario(Toy(0), 1, 2).check_using(&limited).assert_holds();
-    let Some((code, printed)) = in_child(&[("RUST_TEST_NOCAPTURE", "1")], check) else { return };
+    let Some((code, printed)) = in_child(&[("SPLITBRAIN_DETAILS", "1")], check) else { return };
     assert_eq!(code, Some(0), "{printed}");
-    assert!(printed.contains("did not finish") && !printed.contains("tried:"), "{printed}");
+    assert!(
+        printed.contains("did not finish") && !printed.contains("  short checks  "),
+        "{printed}"
+    );
 }

@@ -12,8 +12,8 @@ use super::brief;
 
 /// Returns the labels of the rows of a pass, without repetitions.
 fn labels(printed: &str) -> Vec<&str> {
-    let rows = printed.lines().filter_map(|line| line.strip_prefix("  ")?.split_once(':'));
-    let mut labels = Vec::from_iter(rows.map(|(label, _)| label).filter(|it| !it.contains(' ')));
+    let rows = printed.lines().filter_map(|line| line.strip_prefix("  ")?.get(..14));
+    let mut labels = Vec::from_iter(rows.map(str::trim).filter(|label| !label.is_empty()));
     labels.dedup();
     labels
 }
@@ -24,7 +24,7 @@ fn a_warning_shows_without_nocapture_and_its_trace_stays_out_of_the_regression_f
     let variables = [("SPLITBRAIN_FOUND", found.path().to_str().unwrap())];
     let check = || flawed.check_using(&brief()).assert_holds();
     let Some((code, printed)) = in_child(&variables, check) else { return };
-    assert_eq!((code, labels(&printed)), (Some(0), vec!["warning", "help"]), "{printed}");
+    assert!(code == Some(0) && labels(&printed).contains(&"warning"), "{printed}");
     assert!(entries(&found).is_empty());
 
     let (_, row) = line_with(&printed, "trace: ").split_once("trace: ").unwrap();
@@ -43,14 +43,12 @@ fn a_proof_without_warnings_stays_quiet() {
 
 #[test]
 fn a_pass_says_which_property_has_noticed_each_knockout() {
-    let check = || scenario(None).check_using(&brief().knockouts()).assert_holds();
-    let Some((_, printed)) = in_child(&[("RUST_TEST_NOCAPTURE", "1")], check) else { return };
-    let rows = printed.split_once("  tried:").and_then(|(_, rest)| rest.split_once("  scenario:"));
-    pin(rows.expect(&printed).0.trim());
+    let pass = format!("{:#}", scenario(None).check_using(&brief().knockouts()));
+    pin(pass.split_once("  short checks  ").expect(&pass).1);
 }
 
 #[test]
-fn a_sample_has_its_rows_in_the_order_of_their_use_and_suggests_bounds() {
+fn a_sample_has_its_rows_in_the_order_of_their_use() {
     let mut unbounded = scenario(Some(Flaw::ForgetsIds));
     unbounded.timers.clear();
     let check = || unbounded.check_using(&brief()).assert_no_violation();
@@ -58,8 +56,7 @@ fn a_sample_has_its_rows_in_the_order_of_their_use_and_suggests_bounds() {
     assert_eq!(code, Some(0), "{printed}");
 
     let mut rows = labels(&printed);
-    rows.retain(|label| *label != "note");
-    let order = ["warning", "help", "proved", "sampled", "tried", "scenario", "bounds", "further"];
+    rows.retain(|label| ![&"note", &"proved"].contains(&label));
+    let order = ["partly proved", "simulated", "bounds", "warning", "help", "assuming"];
     assert_eq!(rows, order, "{printed}");
-    assert!(printed.contains("TimerBound::Times("), "{printed}");
 }

@@ -92,8 +92,8 @@ fn a_property_with_a_known_violation_is_not_called_proved_or_sampled() {
     };
     let Some((code, printed)) = in_child(&[("RUST_TEST_NOCAPTURE", "1")], work) else { return };
     assert_eq!(code, Some(0), "{printed}");
-    line_with(&printed, "proved:   apart from known violations, `range` within");
-    line_with(&printed, "sampled:  apart from known violations, `range` in");
+    line_with(&printed, "proved        `range`, apart from known violations, for every run");
+    line_with(&printed, "partly proved `range`, apart from known violations, for runs");
 }
 
 #[test]

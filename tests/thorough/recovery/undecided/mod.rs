@@ -1,6 +1,6 @@
 //! A run that leaves a liveness property undecided has a cause, a short diagram and a file.
 
-mod scheduler;
+pub(crate) mod scheduler;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
@@ -129,10 +129,23 @@ fn a_hang_with_growing_ids_is_undecided_and_has_a_short_saved_run() {
         assert!(file.diagram(&hangs).heading().contains("finishes is undecided"));
 
         let message = panic_message(|| checked.assert_no_violation());
+        let cause = "inconclusive: `finishes` is undecided: it is still not ready after ";
+        assert!(message.starts_with(cause), "{message}");
         assert!(message.contains("export-finishes-undecided"), "{message}");
         assert!(message.contains("`last_id` of client keeps growing"), "{message}");
         assert!(!checked.verdict.to_string().contains("growing"), "{}", checked.verdict);
     }
+}
+
+#[test]
+fn the_first_line_names_an_unreached_goal() {
+    let goal = Goal::<Export>::node("ready", "The export is ready.", |node| node.state.ready);
+    let checked =
+        Scenario::new("export", Export { hangs: true }, 2).goal(goal).check_using(&options());
+
+    let message = panic_message(|| checked.assert_no_violation());
+    assert_eq!(message.lines().next(), Some("inconclusive: the goal `ready` was never reached"));
+    assert_eq!(checked.to_string(), message);
 }
 
 #[test]

@@ -9,22 +9,22 @@ use splitbrain::*;
 const DB: NodeId = NodeId(0);
 const REAPER: NodeId = NodeId(1);
 
-pub(super) type JobId = u8;
+pub(crate) type JobId = u8;
 
 #[data(Saved)]
-pub(super) struct Scheduler {
+pub(crate) struct Scheduler {
     lease: Span,
 }
 
 #[data(Saved, Copy)]
-pub(super) enum Status {
+pub(crate) enum Status {
     Queued,
     Running,
     Done,
 }
 
 #[data(Saved, Copy)]
-pub(super) struct Row {
+pub(crate) struct Row {
     status: Status,
     /// Counts the claims, and fences the earlier ones.
     token: u32,
@@ -33,13 +33,13 @@ pub(super) struct Row {
 }
 
 #[data(Saved, Copy)]
-pub(super) struct Lease {
+pub(crate) struct Lease {
     job: JobId,
     token: u32,
 }
 
 #[data(Saved)]
-pub(super) enum Message {
+pub(crate) enum Message {
     Claim { id: u32 },
     Claimed { id: u32, lease: Option<Lease> },
     Heartbeat(Lease),
@@ -52,7 +52,7 @@ pub(super) enum Message {
 }
 
 #[data(Saved)]
-pub(super) enum Timer {
+pub(crate) enum Timer {
     Poll,
     Heartbeat,
     Work,
@@ -61,7 +61,7 @@ pub(super) enum Timer {
 }
 
 #[data]
-pub(super) enum Event {
+pub(crate) enum Event {
     /// The database has committed the job's result.
     Committed(Lease),
     /// A worker has learned that its result counts.
@@ -70,17 +70,17 @@ pub(super) enum Event {
 }
 
 #[data(Default)]
-pub(super) struct Db {
+pub(crate) struct Db {
     jobs: BTreeMap<JobId, Row>,
 }
 
 #[data(Default)]
-pub(super) struct Reaper {
+pub(crate) struct Reaper {
     seen: BTreeMap<JobId, u32>,
 }
 
 #[data(Copy, Default)]
-pub(super) enum Phase {
+pub(crate) enum Phase {
     #[default]
     Idle,
     Working(Lease),
@@ -88,13 +88,13 @@ pub(super) enum Phase {
 }
 
 #[data(Default)]
-pub(super) struct Worker {
+pub(crate) struct Worker {
     last_id: u32,
     phase: Phase,
 }
 
 #[data]
-pub(super) enum State {
+pub(crate) enum State {
     Db(Db),
     Reaper(Reaper),
     Worker(Worker),
@@ -300,7 +300,7 @@ fn all_done(_: &Scheduler, nodes: &Nodes<Scheduler>) -> InvariantResult {
     }
 }
 
-pub(super) fn scenario(lease: Span) -> Scenario<Scheduler> {
+pub(crate) fn scenario(lease: Span) -> Scenario<Scheduler> {
     Scenario::new("scheduler", Scheduler { lease }, 4)
         .names(&["db", "reaper", "w1", "w2"])
         .client((1..=2).map(|job| (To::Node(DB), job)))
