@@ -124,6 +124,9 @@ fn is_shortest(
             || proves_shortest(searched, trace, invariant, observer))
 }
 
+/// Receives a confirmed run, with its counterexample if it has one.
+type OnFinished<'a> = &'a mut dyn FnMut(&Failure, Option<&Finished>, &dyn Observer);
+
 /// Returns the counterexample of the first failed run that is confirmed, if it has one. Each such run
 /// is passed to `on_finished` before the next is shrunk.
 pub(crate) fn finish_simulation(
@@ -131,7 +134,7 @@ pub(crate) fn finish_simulation(
     plans: &Plans,
     given: Given<'_>,
     effort: Option<Effort>,
-    on_finished: &mut dyn FnMut(&Failure, Option<&Finished>, &dyn Observer),
+    on_finished: OnFinished<'_>,
     observer: &mut dyn Observer,
 ) -> Option<Finished> {
     let mut finished = Vec::new();
