@@ -16,7 +16,7 @@ mod hints;
 pub(crate) mod listing;
 mod recorded;
 mod replay;
-pub(crate) mod undecided;
+mod undecided;
 mod validate;
 
 use std::collections::BTreeMap;

@@ -54,7 +54,7 @@ pub(super) fn finish_searched(facts: &mut Facts, given: Given<'_>, observer: &dy
 }
 
 /// The same for a simulation.
-pub(crate) fn finish_simulated(
+pub(super) fn finish_simulated(
     simulated: &mut Simulation,
     given: Given<'_>,
     observer: &dyn Observer,

@@ -215,6 +215,8 @@ impl ShortCheck<'_> {
         else {
             return Ok(None);
         };
+        // An undecided run is not shown, and so not worth shrinking.
+        explored.searched.facts.undecided_runs.clear();
         let given = Given { simulation: self.request.simulation_setting(), ..given };
         Ok(finish_search(&mut explored, &scenario, given, 1, &mut self.shrinking()).pop())
     }
@@ -242,6 +244,7 @@ impl ShortCheck<'_> {
         }
 
         let Some((campaign, mut simulated)) = sampling.final_result() else { return Ok(None) };
+        simulated.undecided = None;
         let simulation =
             SimulationSetting::overriding(given.scenario, sampling.scenario().repeats());
         let (given, effort) = (Given { simulation, ..given }, Some(Effort::default()));
