@@ -53,7 +53,7 @@ pub(crate) struct CheckReport {
 }
 
 /// What finishing a finding adds to it.
-struct Confirmed {
+struct Finishing {
     counterexamples: Vec<Finished>,
     failures: Vec<FailureReport>,
     facts: Facts,
@@ -87,7 +87,7 @@ impl EngineReport {
         };
 
         // The reason must describe the trace that the user gets.
-        let Confirmed { counterexamples, failures, facts } = confirmed;
+        let Finishing { counterexamples, failures, facts } = confirmed;
         evidence.violation =
             counterexamples.first().map(Finished::violation).or(evidence.violation);
 
@@ -141,7 +141,7 @@ fn confirm_search(
     given: Given<'_>,
     request: &CheckRequest,
     observer: &mut dyn Observer,
-) -> Confirmed {
+) -> Finishing {
     let only = request.only.as_deref();
     let wants_all = request.renders_all
         || matches!(&request.preset, Some(Preset::Search(it)) if it.limits().all_invariants);
@@ -157,7 +157,7 @@ fn confirm_search(
 
     let mut facts = explored_facts(scenario, explored);
     facts.summary = Summary::of_search(scenario, explored, only);
-    Confirmed { counterexamples, failures: Vec::new(), facts }
+    Finishing { counterexamples, failures: Vec::new(), facts }
 }
 
 /// Finishes the failed runs of a simulation of `scenario`, and removes those that are not confirmed.
@@ -167,7 +167,7 @@ fn confirm_runs(
     given: Given<'_>,
     request: &CheckRequest,
     observer: &mut dyn Observer,
-) -> Confirmed {
+) -> Finishing {
     // Each is rendered at once, because shrinking the next may use up a time limit.
     let mut failures = Vec::new();
     let render = &mut |run: &Failure, found: Option<&Finished>, observer: &dyn Observer| {
@@ -183,7 +183,7 @@ fn confirm_runs(
         facts.notes.extend(shrunk_run_notes(found, original));
     }
     facts.summary = Summary::of_simulation(scenario, campaign, simulated);
-    Confirmed { counterexamples: Vec::from_iter(found), failures, facts }
+    Finishing { counterexamples: Vec::from_iter(found), failures, facts }
 }
 
 impl CheckReport {

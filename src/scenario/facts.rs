@@ -408,13 +408,7 @@ impl fmt::Display for Note {
             Note::Fingerprints { states, bits } => f.write_str(&odds(*states, *bits)),
             Note::DeterminismUnchecked => f.write_str("determinism is not checked"),
             Note::NeverAccepted { client, first, inputs } => {
-                let numbers = match inputs.len() {
-                    1 => format!("request {}", first + 1),
-                    count => format!("requests {} to {}", first + 1, first + count),
-                };
-                let more = if inputs.len() > MAX_INPUTS { ", …" } else { "" };
-                let inputs = inputs[..inputs.len().min(MAX_INPUTS)].join(", ");
-                write!(f, "no run accepted {numbers} of {client}: {inputs}{more}")
+                write!(f, "no run accepted {}", name_requests(*client, *first, inputs))
             }
             Note::ClampedClock(clock) => write!(f, "{clock}; {}", clock.advice()),
             Note::SlowerRecovery => f.write_str(
@@ -449,16 +443,7 @@ impl fmt::Display for Note {
                 pluralize(minimum, "run")
             ),
             Note::RuledOut { goals, invariants, raise } => {
-                let mut lists = Vec::new();
-                for (noun, names) in [("goal", goals), ("invariant", invariants)] {
-                    let quoted = quote_all(names.iter().copied());
-                    match names.len() {
-                        0 => {}
-                        1 => lists.push(format!("the {noun} {quoted}")),
-                        _ => lists.push(format!("the {noun}s {quoted}")),
-                    }
-                }
-                write!(f, "these parameters rule out {}", lists.join(" and "))?;
+                write!(f, "these parameters rule out {}", name_properties(goals, invariants))?;
                 raise.map_or(Ok(()), |(name, value)| write!(f, "; raise --{name} to {value}"))
             }
             Note::ShortenedRuns { runs } => write!(
@@ -495,6 +480,31 @@ impl fmt::Display for Note {
             | Note::Other(text) => f.write_str(text),
         }
     }
+}
+
+/// Names the `inputs` of a client's script, which begin at the index `first`.
+fn name_requests(client: ClientId, first: usize, inputs: &[String]) -> String {
+    let numbers = match inputs.len() {
+        1 => format!("request {}", first + 1),
+        count => format!("requests {} to {}", first + 1, first + count),
+    };
+    let more = if inputs.len() > MAX_INPUTS { ", …" } else { "" };
+    let inputs = inputs[..inputs.len().min(MAX_INPUTS)].join(", ");
+    format!("{numbers} of {client}: {inputs}{more}")
+}
+
+/// Names goals and invariants in a sentence.
+fn name_properties(goals: &[&str], invariants: &[&str]) -> String {
+    let mut lists = Vec::new();
+    for (noun, names) in [("goal", goals), ("invariant", invariants)] {
+        let quoted = quote_all(names.iter().copied());
+        match names.len() {
+            0 => {}
+            1 => lists.push(format!("the {noun} {quoted}")),
+            _ => lists.push(format!("the {noun}s {quoted}")),
+        }
+    }
+    lists.join(" and ")
 }
 
 /// Names kinds of timer in a sentence.
