@@ -14,7 +14,9 @@ use crate::counterexample::{Counterexample, FoundBy};
 use crate::explore::Exploration;
 use crate::observer::Observer;
 use crate::report::FailureReport;
-use crate::report::limitations::{explored_facts, shrunk_run_notes, simulated_facts};
+use crate::report::limitations::{
+    explored_facts, failed_run_notes, shrunk_run_notes, simulated_facts,
+};
 use crate::scenario::Violation;
 use crate::scenario::facts::{Facts, Note};
 use crate::scenario::summary::Summary;
@@ -180,6 +182,10 @@ fn confirm_runs(
 
     let mut facts = simulated_facts(scenario, campaign, simulated);
     if let (Some(found), Some(original)) = (&found, &simulated.failure) {
+        // The other notes are about all runs, which only a command reports beside a counterexample.
+        if !request.renders_all {
+            facts.notes = failed_run_notes(scenario, campaign, simulated);
+        }
         facts.notes.extend(shrunk_run_notes(found, original));
     }
     facts.summary = Summary::of_simulation(scenario, campaign, simulated);

@@ -106,15 +106,25 @@ pub(crate) fn simulated_facts(
         notes.push(remedy(scenario).to_string());
     }
     notes.extend(audit_note(scenario, &simulated.verdict));
-    notes.extend(pause_note(scenario, campaign, simulated));
-    notes.extend(guard_note(scenario, &simulated.verdict));
 
     facts.undecided_runs.extend(simulated.undecided.iter().map(|it| it.to_report(scenario)));
     facts.notes.extend(notes.into_iter().map(Note::Other));
+    facts.notes.extend(failed_run_notes(scenario, campaign, simulated));
     if simulated.verdict.holds() && !campaign.twice {
         facts.notes.push(Note::DeterminismUnchecked);
     }
     facts
+}
+
+/// Returns the notes on the first failed run of a simulation.
+pub(crate) fn failed_run_notes(
+    scenario: &AnyScenario,
+    campaign: &Campaign,
+    simulated: &Simulation,
+) -> Vec<Note> {
+    let notes =
+        [pause_note(scenario, campaign, simulated), guard_note(scenario, &simulated.verdict)];
+    notes.into_iter().flatten().map(Note::Other).collect()
 }
 
 /// Returns the notes on the counterexample to which a failed run was shrunk.

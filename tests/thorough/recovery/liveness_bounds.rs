@@ -28,7 +28,7 @@ fn uncaptured(name: &str, check: impl FnOnce()) -> Option<String> {
 }
 
 #[test]
-fn a_pass_under_a_bound_that_may_cut_a_loop_prints_a_line() {
+fn a_pass_under_a_bound_that_may_cut_a_loop_shows_without_nocapture() {
     let check = || {
         ring(10, true).explore().assert_holds();
         ring(10, false).depth(5).explore().assert_holds();
@@ -39,7 +39,7 @@ fn a_pass_under_a_bound_that_may_cut_a_loop_prints_a_line() {
 }
 
 #[test]
-fn a_refinement_that_is_checked_for_safety_only_prints_a_line() {
+fn a_refinement_that_is_checked_for_safety_only_shows_without_nocapture() {
     let refining = |must_leave, mapping| {
         let scenario = Scenario::of("ring", Ring { size: 4, must_leave });
         scenario.refines(Ring { size: 4, must_leave: true }, mapping)

@@ -36,7 +36,8 @@ fn a_check_that_simulates_also_searches_with_a_preemption() {
     let checked = check_with_one_run(&scenarios[0]);
     assert_reproduces(save(&checked), &scenarios);
     let report = panic_message(|| checked.assert_holds());
-    assert!(report.contains("to preempt run") && report.contains("the check added"), "{report}");
+    let unwrapped = Vec::from_iter(report.split_whitespace()).join(" ");
+    assert!(report.contains("to preempt run") && unwrapped.contains("the check added"), "{report}");
 }
 
 #[test]
