@@ -128,12 +128,16 @@ pub(super) fn later_faults(
     scenario: &AnyScenario,
     observer: &dyn Observer,
 ) -> LaterFaults {
-    if scenario.faults.restarts == 0 || !leaves_a_node_down(scenario, &facts.invariant, steps) {
+    if !leaves_a_node_down(scenario, &facts.invariant, steps) {
         return LaterFaults::None;
     }
+    let down = down_after(steps).len() as u16;
+    if scenario.faults.restarts == 0 {
+        return LaterFaults::StayDown(down);
+    }
+
     let scenario = &*facts.with_own_case(scenario);
     let restarting = &AnyScenario { stay_down: StayDown::AtMost(0), ..scenario.clone() };
-    let down = down_after(steps).len() as u16;
     let fails = || replayed(&scenario.staying_down(down), steps, Some(&facts.invariant));
     if down <= scenario.max_staying_down() {
         match observer.interrupt(GRACE).run(fails) {

@@ -21,7 +21,7 @@ const MIN_BUDGET: f64 = 0.01;
 ///
 /// By default, that is the [default check](crate::Scenario::check), with the budget that has found
 /// the file if that was greater. If you set `states` or `runs`, its budget is scaled by whichever is the
-/// smaller multiple of its default, down to a hundredth. Before a missed goal is reported, it grows up to the
+/// smaller multiple of its default, down to a hundredth. Before an accepted sample misses a goal, it grows up to the
 /// default again.
 ///
 /// [`assert_fixed`](crate::testing::assert_fixed) says what counts as a fix.

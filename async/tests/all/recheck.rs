@@ -79,10 +79,11 @@ fn a_file_is_rechecked_with_the_bounds_that_found_it() {
 }
 
 #[test]
-fn no_search_proves_a_bug_fixed_that_only_a_simulation_can_find() {
+fn a_bug_that_only_a_simulation_has_found_is_simulated_again() {
     let file = scenario(Race::Buggy).simulate(100, 1).assert_violates("succeeds").to_json();
-    pin(&recheck(&file, Race::Fixed, Recheck::QUICK).unwrap_err());
-    assert_eq!(recheck(&file, Race::Fixed, Recheck::QUICK.accept_sample()), Ok(()));
+    let objection = recheck(&file, Race::Refactored, Recheck::QUICK).unwrap_err();
+    assert!(objection.contains("still violates"), "{objection}");
+    assert_eq!(recheck(&file, Race::Fixed, Recheck::QUICK), Ok(()));
 }
 
 #[test]

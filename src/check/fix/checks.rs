@@ -91,6 +91,7 @@ impl<'a> CaseCheck<'a> {
             (request.budget, runs) = (request.budget / peers as f64, 0);
             (request.engine, request.runs, request.repeats) = (None, None, None);
         }
+        request.simulates &= case.scope != Scope::Unbounded;
         CaseCheck { fix, scope: case.scope, scenario, request, runs }
     }
 
@@ -105,7 +106,7 @@ impl<'a> CaseCheck<'a> {
         }
 
         let states = self.fix.recheck.max_states(self.fix.declared);
-        let may_be_proved = report.has_no_violation()
+        let may_be_proved = (report.has_no_violation() || report.needs_more_work())
             && !report.is_proved
             && !report.gaps.grows_forever
             && report.states < states as u64
@@ -119,14 +120,15 @@ impl<'a> CaseCheck<'a> {
         Ok(report)
     }
 
-    /// Runs the default check. A budget that `Recheck` has lowered grows before it misses a goal.
+    /// Runs the default check. A budget that `Recheck` has lowered grows before a sample misses a goal.
     #[inline]
     fn within_budget(&self, observers: &mut dyn Observers) -> Result<Confirmed, CheckError> {
         let mut request = self.request.clone();
         loop {
             let observer = observers.for_budget(&mut request);
             let report = self.check(request.clone(), observer)?;
-            let may_grow = !self.fix.has_own_effort
+            let may_grow = self.fix.recheck.accepts_sample
+                && !self.fix.has_own_effort
                 && request.budget < self.fix.request.budget
                 && observer.reached_limit().is_none();
             if !may_grow || !report.needs_more_work() {
@@ -158,7 +160,7 @@ impl<'a> CaseCheck<'a> {
         if self.scope != Scope::Declared {
             report.forget_goals();
         }
-        if self.scope >= Scope::Trace {
+        if matches!(self.scope, Scope::Trace | Scope::Waypoints) {
             report.forget_narrowing();
         }
         Ok(report)

@@ -1,7 +1,7 @@
 //! The verdict on one saved counterexample.
 
 use crate::check::confirmed::Confirmed;
-use crate::check::fix::needs::Scope;
+use crate::check::fix::needs::{Scope, is_lasso};
 use crate::check::fix::{FixRequest, KeptFile};
 use crate::counterexample::findings::finish_again;
 use crate::counterexample::finish::Finished;
@@ -19,6 +19,9 @@ use crate::system::Replay;
 use crate::system::untested::key_caveats;
 use crate::system::untyped::AnyScenario;
 use crate::util::words::pluralize;
+
+/// What is covered if no check has ended.
+const REPLAYED: &str = "the recorded run no longer fails";
 
 pub(crate) struct Judgement {
     pub(crate) replay: Replay,
@@ -146,6 +149,13 @@ impl Judgement {
     ) {
         let Confirmed { evidence, counterexample, facts, gaps, .. } = report;
         if let Some(violation) = &evidence.violation {
+            // Out there, neither `next` nor a specification need be defined, so only a loop counts.
+            let has_loop = |found: &Finished| is_lasso(&found.file, &found.scenario);
+            if scope == Scope::Unbounded && !counterexample.iter().any(has_loop) {
+                self.unproved.get_or_insert((scope, ProofAdvice::default()));
+                return;
+            }
+
             self.is_excluded = scope == Scope::Wider;
             return match counterexample {
                 // Within the bounds of a trace, other things may happen after faults stop.
@@ -171,13 +181,17 @@ impl Judgement {
         } else if report.is_proved {
             self.proved.push((scope, report.states));
         } else if self.unproved.is_none() && scope != Scope::Waypoints {
-            let more_states = !gaps.grows_forever && kept.file.run.is_none();
+            let more_states =
+                !gaps.grows_forever && kept.file.run.is_none() && !fix.declared.lacks_scripts();
             let bounds = if scope == Scope::Declared { &facts.suggested_bounds[..] } else { &[] };
             self.unproved = Some((scope, ProofAdvice { more_states, bounds: bounds.to_vec() }));
         }
 
         if scope == Scope::Declared {
-            let notes = facts.notes.iter().filter(|note| !matches!(note, Note::Advice(_)));
+            let qualifies = |note: &&Note| {
+                note.is_about_unexercised() || matches!(note, Note::ReliesOnDelays(_))
+            };
+            let notes = facts.notes.iter().filter(qualifies);
             self.remarks.extend(notes.map(Note::to_string));
         }
     }
@@ -215,7 +229,15 @@ impl Judgement {
         if !fix.recheck.accepts_sample {
             let why = match file.run {
                 Some(_) => "a search cannot check progress within a time".to_string(),
-                None => format!("no search has covered {}", scope.describe()),
+                None if advice.more_states => format!(
+                    "the search of {} does not end within {}",
+                    scope.describe(),
+                    pluralize(fix.recheck.max_states(fix.declared), "state")
+                ),
+                None if fix.declared.lacks_scripts() => {
+                    "no search sends generated requests".to_string()
+                }
+                None => format!("no search can cover {}", scope.describe()),
             };
             let why = format!("only a sample says that `{}` is fixed: {why}", file.invariant);
             self.evidence.omitted.push(Omission::Pruned(why));
@@ -259,6 +281,6 @@ impl Judgement {
         if self.runs > 0 {
             parts.push(format!("in {}", pluralize(self.runs, "sampled run")));
         }
-        if parts.is_empty() { "in part".to_string() } else { parts.join(", and ") }
+        if parts.is_empty() { REPLAYED.to_string() } else { parts.join(", and ") }
     }
 }

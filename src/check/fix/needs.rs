@@ -5,9 +5,7 @@ use std::borrow::Cow;
 use crate::check::fix::{FixRequest, KeptFile};
 use crate::counterexample::Counterexample;
 use crate::scenario::{InvariantKind, NO_PANIC};
-use crate::shrink::fix_status::{
-    bounded_by, contains, seems_within_constraint, stays_within_constraint,
-};
+use crate::shrink::fix_status::{bounded_by, contains, stays_within_constraint};
 use crate::system::LivenessViolation;
 use crate::system::untyped::AnyScenario;
 
@@ -16,10 +14,12 @@ use crate::system::untyped::AnyScenario;
 pub(super) enum Scope {
     /// Only this one must reach the goals.
     Declared,
-    /// It has the nodes, links, repeated inputs and kinds of fault that a file needs.
+    /// It has the nodes, links, scheduler, repeated inputs and kinds of fault that a file needs.
     Wider,
     /// Its bounds contain a trace that the declared ones exclude.
     Trace,
+    /// It lacks the bounds that could hide a lasso.
+    Unbounded,
     /// It has the waypoints, with which a check can only find a violation.
     Waypoints,
 }
@@ -30,6 +30,7 @@ impl Scope {
             Scope::Declared => "the whole scenario",
             Scope::Wider => "the scenario with what the file needs",
             Scope::Trace => "the trace's own bounds",
+            Scope::Unbounded => "all behaviours beyond the scenario's bounds",
             Scope::Waypoints => "the scenario's waypoints",
         }
     }
@@ -59,9 +60,13 @@ pub(super) fn cases(fix: &FixRequest<'_>, files: &[KeptFile], open: &[usize]) ->
 
     for &index in open {
         let kept = &files[index];
-        let wider = wider(fix, &declared, &kept.file);
-        let around = around_trace(wider.as_ref().unwrap_or(&declared), fix.declared, kept);
-        for (scope, scenario) in [(Scope::Wider, wider), (Scope::Trace, around)] {
+        let wider = wider(fix, &declared, kept);
+        let checked = wider.as_ref().unwrap_or(&declared);
+        let beyond = match is_lasso(&kept.file, &kept.restored) {
+            true => (Scope::Unbounded, unbounded(checked, &kept.file)),
+            false => (Scope::Trace, around_trace(checked, fix.declared, kept)),
+        };
+        for (scope, scenario) in [(Scope::Wider, wider), beyond] {
             let Some(mut scenario) = scenario else { continue };
             if kept.file.invariant != NO_PANIC {
                 scenario.goals.clear();
@@ -102,15 +107,17 @@ impl Case {
 
 /// Returns the declared scenario with what the file needs, unless it has all that.
 #[inline]
-fn wider(
-    fix: &FixRequest<'_>,
-    declared: &AnyScenario,
-    file: &Counterexample,
-) -> Option<AnyScenario> {
+fn wider(fix: &FixRequest<'_>, declared: &AnyScenario, kept: &KeptFile) -> Option<AnyScenario> {
+    let file = &kept.file;
     let mut wider = file.with_missing_faults(declared);
     if file.nodes > declared.nodes || file.links != declared.links {
         let larger = wider.as_ref().unwrap_or(declared).with_nodes(file.nodes.max(declared.nodes));
         wider = Some(AnyScenario { links: file.links, ..larger });
+    }
+
+    let protocol = kept.own_scenario(declared).protocol;
+    if protocol != declared.protocol {
+        wider.get_or_insert_with(|| declared.clone()).protocol = protocol;
     }
 
     let lacks_repeats = file.simulation_in(declared).repeats() == Some(true)
@@ -138,20 +145,14 @@ fn around_trace(
     // A fix can derail the trace, so the file's own configuration is asked too.
     let own = kept.own_scenario(declared);
     let original = &own.clone().configured(&file.protocol);
-    let is_lasso = is_lasso(file, original);
-    let is_within = stays_within_constraint(original, trace)
-        && (!is_lasso || seems_within_constraint(original, trace));
+    let is_within = stays_within_constraint(original, trace);
     let is_same = (checked.nodes, &checked.protocol) == (own.nodes, &own.protocol);
     if is_within && is_same && contains(checked, trace) {
         return None;
     }
 
     let prefix = own.prefix.clone().filter(|(_, steps)| trace.starts_with(steps));
-    // Any bound could hide a loop.
-    let mut around = match is_lasso {
-        true => AnyScenario { depth: None, constraints: Vec::new(), ..own },
-        false => bounded_by(&own, trace),
-    };
+    let mut around = bounded_by(&own, trace);
     if !is_within {
         around.constraints.clear();
     }
@@ -160,15 +161,25 @@ fn around_trace(
     Some(AnyScenario { prefix, waypoints: Vec::new(), ..around })
 }
 
+/// Returns the scenario without its depth limit, its constraints and another prefix, if it has any.
+#[inline]
+fn unbounded(checked: &AnyScenario, file: &Counterexample) -> Option<AnyScenario> {
+    let mut unbounded = AnyScenario { depth: None, constraints: Vec::new(), ..checked.clone() };
+    let other_prefix = unbounded.prefix.take_if(|(_, steps)| !file.steps.starts_with(steps));
+    (checked.depth.is_some() || checked.has_constraint() || other_prefix.is_some())
+        .then_some(unbounded)
+}
+
 /// Returns whether the file violates a temporal property, or the fairness of a specification.
 #[inline]
-fn is_lasso(file: &Counterexample, original: &AnyScenario) -> bool {
-    let Some(invariant) = original.find_invariant(&file.invariant) else { return false };
+pub(super) fn is_lasso(file: &Counterexample, scenario: &AnyScenario) -> bool {
+    let Some(invariant) = scenario.find_invariant(&file.invariant) else { return false };
     if invariant.refinement().is_none() {
         return invariant.kind() == InvariantKind::Temporal;
     }
 
     // An old file has no `violation`, and its reason may have been edited.
+    let original = &scenario.clone().configured(&file.protocol);
     let lasso = || LivenessViolation::find(original, &file.steps, Some(&file.invariant));
     file.failure(original).kind().is_some() || lasso().is_some_and(|it| it.prefix.is_some())
 }

@@ -15,7 +15,7 @@ use crate::scenario::{StepRules, Violation};
 use crate::shrink::fix_status::{bounded_by, has_cause, seems_within_constraint, walk_near};
 use crate::simulate::Rerun;
 use crate::system::Replay;
-use crate::system::replay::{ReplayDivergence, down_after};
+use crate::system::replay::ReplayDivergence;
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
 use crate::system::waiting::{Wait, give_ups};
 
@@ -33,17 +33,7 @@ impl KeptFile {
         declared: &AnyScenario,
         file_name: &str,
     ) -> Result<KeptFile, FileError> {
-        let mut file = file.moved_to(declared);
-
-        // A file says so if its nodes restart, so allowing a restart is no fix.
-        let later = &mut file.recorded.details.needs.later;
-        if *later == LaterFaults::None
-            && declared.faults.restarts > 0
-            && leaves_a_node_down(declared, &file.invariant, &file.steps)
-        {
-            *later = LaterFaults::StayDown(down_after(&file.steps).len() as u16);
-        }
-
+        let file = file.moved_to(declared);
         let restored = file.restore(declared.clone());
         file.validate(&restored, file_name)?;
         let (protocol, bug) = (declared.protocol.clone(), declared.bug.clone());
@@ -99,6 +89,16 @@ pub(super) fn judge(
         Replay::RanToEnd => None,
         Replay::WentAnotherWay(divergence) => Some(divergence),
     };
+
+    let has_crashes = fix.declared.faults.crashes > 0 || fix.declared.simulated_faults().crashes;
+    if !has_crashes
+        && file.needs().later == LaterFaults::None
+        && leaves_a_node_down(own, &file.invariant, &file.steps)
+    {
+        let why = "the file ends with a node down, and is too old to say whether it restarts: keep \
+                   the scenario's crashes and restarts, or remove the file";
+        judgement.refuse(why.to_string());
+    }
 
     match (divergence, &file.run) {
         (Some(divergence), _) => follow(fix, file, own, &divergence, &mut judgement, observer),

@@ -23,7 +23,7 @@ pub(crate) enum LaterFaults {
     Restart,
     /// A message to the node is lost, and then the node restarts.
     LossAndRestart,
-    /// This many nodes stay down, although the scenario has restarts.
+    /// This many nodes stay down, even if the scenario has restarts.
     StayDown(u16),
 }
 
@@ -217,6 +217,7 @@ impl Violation {
         }
         match self.details.needs.later {
             LaterFaults::None => {}
+            LaterFaults::StayDown(_) if scenario.faults.restarts == 0 => {}
             LaterFaults::StayDown(nodes) => scenario = Cow::Owned(scenario.staying_down(nodes)),
             LaterFaults::Restart | LaterFaults::LossAndRestart => {
                 scenario.to_mut().stay_down = StayDown::AtMost(0);

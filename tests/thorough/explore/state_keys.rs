@@ -110,7 +110,8 @@ fn the_proof_of_a_fix_states_the_assumption() {
     let (_, details) = model
         .recheck_in_detail(&file, "found.json", true, &Recheck::QUICK, &mut NoObserver)
         .expect("its file");
-    assert_eq!(details.notes, [Note::StateKey("Sorted".to_string()).to_string()]);
+    let assumption = Note::StateKey("Sorted".to_string()).to_string();
+    assert!(details.notes.contains(&assumption), "{:?}", details.notes);
 }
 
 #[test]

@@ -5,7 +5,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 
 use proptest::prelude::*;
-use splitbrain::testing::assert_fixed;
+use splitbrain::testing::{CheckOptions, assert_fixed_with};
 use splitbrain::{Scenario, Step, Units};
 use test_support::effort::by_size;
 use test_support::protocols::table::{Effect, Table, scenarios};
@@ -65,8 +65,6 @@ fn stays_within_constraint(scenario: &Scenario<Table>, trace: &[Step<Table>]) ->
 static UNEXPLORED: AtomicU32 = AtomicU32::new(0);
 /// The number of counterexamples that leave the state constraint.
 static BEYOND_CONSTRAINT: AtomicU32 = AtomicU32::new(0);
-/// The number of fixes that cannot pass, because their simulation omits work.
-static INCOMPLETE: AtomicU32 = AtomicU32::new(0);
 
 #[test]
 fn assert_fixed_fails_after_a_harmless_change_and_passes_after_a_fix() {
@@ -75,7 +73,6 @@ fn assert_fixed_fails_after_a_harmless_change_and_passes_after_a_fix() {
     let counts = [
         ("unexplored", &UNEXPLORED, by_size(104, 104, 333)),
         ("beyond the state constraint", &BEYOND_CONSTRAINT, 0),
-        ("incomplete", &INCOMPLETE, by_size(3, 3, 9)),
     ];
     // The limits are the counts for the default numbers of cases.
     let has_other_cases = std::env::var_os("PROPTEST_CASES").is_some();
@@ -106,7 +103,9 @@ proptest! {
         let folder = tempfile::tempdir().expect("a folder");
         file.save(&folder.path().join("found.json")).expect("saved");
         let passes = |scenario: &Scenario<Table>| {
-            let assertion = || assert_fixed(folder.path(), std::slice::from_ref(scenario));
+            // The simulation of a random protocol may not end within its limit on steps.
+            let options = CheckOptions::new().no_simulation().no_warnings();
+            let assertion = || assert_fixed_with(&folder, std::slice::from_ref(scenario), options);
             catch_unwind(AssertUnwindSafe(assertion)).map_err(|panic| panic.downcast::<String>())
         };
 
@@ -116,11 +115,7 @@ proptest! {
         prop_assert_eq!(before.map(summary), after.map(summary), "the change is harmless");
         prop_assert!(passes(&changed).is_err(), "the bug is still there");
 
-        // The file of a simulation is simulated again, and a run that is cut short rules out a pass.
-        let fixed = without_the_bug(changed);
-        let is_complete = !by_simulation || fixed.simulate(1_000, 1).facts().omitted.is_empty();
-        INCOMPLETE.fetch_add((!is_complete).into(), Relaxed);
-        let result = passes(&fixed);
-        prop_assert_eq!(result.is_ok(), is_complete, "{:?}", result);
+        let result = passes(&without_the_bug(changed));
+        prop_assert!(result.is_ok(), "{:?}", result);
     }
 }

@@ -237,10 +237,14 @@ fn a_panic_and_a_violation_are_not_refreshed_into_each_other() {
         let folder = reordered();
         let panic = r#""failure": {"text":"overflow","cause":{"panic":"check"}}, "found_by""#;
         edit(&folder, r#""found_by""#, panic);
+        let text = || std::fs::read_to_string(folder.path().join("bug.json")).unwrap();
+        let before = text();
         assert_reproduces(&folder, &[updates(Code::AppliesAll, 2)]);
+        assert_eq!(text(), before);
     };
     let Some((code, printed)) = in_child(&[("SPLITBRAIN_REFRESH", "1")], refresh) else { return };
-    assert_ne!(code, Some(0), "{printed}");
+    assert_eq!(code, Some(0), "{printed}");
+    line_with(&printed, "they may be two bugs");
     line_with(&printed, "its check panicked: overflow");
 }
 

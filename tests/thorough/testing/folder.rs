@@ -1,5 +1,6 @@
 //! A folder of regression files after a refactoring.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::PathBuf;
 use std::sync::Mutex;
@@ -175,32 +176,39 @@ fn a_merge_conflict_is_called_that() {
 fn a_refresh_finds_each_violation_again() {
     let work = || {
         let folder = saved_before(Code::Offers);
+        let before = texts(&folder);
         assert_reproduces(&folder, &scenarios());
-        for (index, scenario) in scenarios().iter().enumerate() {
-            let file = Counterexample::<Jobs>::load(&path(&folder, index + 1)).unwrap();
+        assert_eq!(texts(&folder), before);
+
+        (1..=3).for_each(|job| fs::remove_file(path(&folder, job)).unwrap());
+        let paths =
+            BTreeSet::from_iter(fs::read_dir(&folder).unwrap().map(|it| it.unwrap().path()));
+        assert_eq!(paths.len(), 3);
+        for (path, scenario) in paths.iter().zip(scenarios()) {
+            let file = Counterexample::<Jobs>::load(path).unwrap();
             assert_eq!(file.steps, scenario.explore().assert_violates("idle").steps);
         }
     };
     let Some(printed) = refreshing(work) else { return };
     line_with(&printed, "was: after step 2: job 3 ran");
     line_with(&printed, "now: after step 3: job 3 ran");
+    assert_eq!(printed.matches("they agree, so remove").count(), 3, "{printed}");
 }
 
 #[test]
-fn a_refresh_keeps_and_names_the_files_of_other_failures() {
-    refreshing(|| {
+fn a_refresh_advises_removal_only_if_the_reasons_agree() {
+    let work = || {
         let folder = saved_before(Code::Offers);
         edit(&folder, 1, "job 1 ran", "job 1 was lost");
         edit(&folder, 2, r#""idle""#, r#""lazy""#);
         let before = texts(&folder);
-        let message = panic_message(|| assert_reproduces(&folder, &scenarios()));
-        line_with(&message, "2 of 3 files fail");
-        line_with(&message, "recorded: `idle`: job 1 was lost");
-        line_with(&message, "file2.json");
-        let after = texts(&folder);
-        assert_eq!(after[..2], before[..2]);
-        assert_ne!(after[2], before[2]);
-    });
+        line_with(&panic_message(|| assert_reproduces(&folder, &scenarios())), "file2.json");
+        assert_eq!(texts(&folder), before);
+    };
+    let Some(printed) = refreshing(work) else { return };
+    line_with(&printed, "was: after step 2: job 1 was lost");
+    assert!(line_with(&printed, "they may be two bugs").contains("file1.json"), "{printed}");
+    assert!(line_with(&printed, "they agree").contains("file3.json"), "{printed}");
 }
 
 #[test]

@@ -1,15 +1,14 @@
 //! Fixes that only move a bug beyond the bounds of a search.
 
 use splitbrain::settings::{Clocks, TimerBound};
-use splitbrain::testing::{CheckOptions, Checked, Recheck, assert_fixed, assert_fixed_with};
+use splitbrain::testing::{Checked, Recheck, assert_fixed, assert_fixed_with};
 use splitbrain::{
     Faults, Goal, Invariant, NodeId, Nothing, Obligations, Observed, Outbox, Protocol,
     RecoveryConfig, Saved, Scenario, Span, To, Units, data,
 };
 use tempfile::TempDir;
-use test_support::child::in_child;
 use test_support::engine::require;
-use test_support::golden::{line_with, panic_message};
+use test_support::golden::panic_message;
 
 /// Saves a counterexample in a new folder.
 #[track_caller]
@@ -143,28 +142,10 @@ fn a_longer_lease_without_a_margin_is_no_fix() {
 }
 
 #[test]
-fn beyond_the_bounds_a_file_from_a_search_gets_a_warning() {
-    let work = || {
-        let folder = keep(&sender(Some(0)).explore(), "acked");
-        assert_fixed(&folder, &[sender(None)]);
-        assert_fixed(&folder, &[sender(Some(3))]);
-    };
-    let Some((code, output)) = in_child(&[], work) else { return };
-    assert_eq!((code, output.matches("warning:").count()), (Some(0), 1), "{output}");
-    assert!(line_with(&output, "warning:").contains("`acked` is still violated"));
-}
-
-#[test]
-fn a_file_from_a_check_without_simulation_is_only_searched() {
-    let folder = keep(&sender(Some(0)).check_using(&CheckOptions::new().no_simulation()), "acked");
-    assert_fixed(&folder, &[sender(Some(3))]);
-}
-
-#[test]
-fn a_file_from_a_search_does_not_excuse_one_from_a_check() {
+fn a_violation_counts_for_every_file_of_its_property() {
     let folder = keep(&sender(Some(0)).check(), "acked");
     let searched = sender(Some(0)).explore();
     searched.assert_violates("acked").save(&folder.path().join("a.json")).unwrap();
     let objection = panic_message(|| assert_fixed(&folder, &[sender(Some(3))]));
-    assert!(objection.contains("bug.json: no longer replays"), "{objection}");
+    assert_eq!(objection.matches(".json: no longer replays").count(), 2, "{objection}");
 }

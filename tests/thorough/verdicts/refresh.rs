@@ -158,21 +158,35 @@ fn a_refreshed_file_rejects_what_it_rejected_before() {
     refreshing(|| {
         for version in [1, 2] {
             VERSION.store(0, Relaxed);
-            let longer = options().runs(1000).repeats(true);
-            let simulated = keep("weaker", sample(&sender(0), 100), "answered");
-            let checked = keep("shorter", sender(0).check_using(&longer), "answered");
+            let folder = keep("weaker", sample(&sender(0), 100), "answered");
+            assert_rejected(&folder, sender(3));
+            VERSION.store(version, Relaxed);
+            refresh_and_remove(&folder);
+            line_with(&panic_message(|| assert_fixed(&folder, &[sender(3)])), "still violates");
+        }
+    });
+}
 
-            for (folder, half_fix) in [(simulated, 3), (checked, 100)] {
-                VERSION.store(0, Relaxed);
-                assert_rejected(&folder, sender(half_fix));
-                VERSION.store(version, Relaxed);
-                assert_reproduces(&folder, &[sender(0)]);
+#[test]
+fn a_refreshed_file_keeps_the_effort_and_the_inputs_of_its_check() {
+    refreshing(|| {
+        for version in [1, 2] {
+            VERSION.store(0, Relaxed);
+            let longer = options().budget(2.0).runs(1000).repeats(true);
+            let folder = keep("shorter", sender(0).check_using(&longer), "answered");
+            VERSION.store(version, Relaxed);
+            refresh_and_remove(&folder);
 
-                std::fs::remove_file(folder.join("bug.json")).unwrap();
-                assert_reproduces(&folder, &[sender(0)]);
-                let objection = panic_message(|| assert_fixed(&folder, &[sender(half_fix)]));
-                line_with(&objection, "still violates");
+            let text = texts(&folder).pop_first().unwrap();
+            for fact in [r#""budget":2"#, r#""runs":1000"#, "inputs_repeat"] {
+                assert!(text.contains(fact), "{text}");
             }
         }
     });
+}
+
+fn refresh_and_remove(folder: &Path) {
+    assert_reproduces(folder, &[sender(0)]);
+    std::fs::remove_file(folder.join("bug.json")).unwrap();
+    assert_reproduces(folder, &[sender(0)]);
 }

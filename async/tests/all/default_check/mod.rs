@@ -176,11 +176,11 @@ fn a_task_that_ticks_until_a_deadline_is_no_hang() {
 }
 
 #[test]
-fn a_repair_that_needs_a_sample_is_not_told_to_allow_more_states() {
+fn a_repair_of_a_bug_that_needs_a_sample_must_pass_the_default_check() {
     let dir = save(&safety(Case::Shutdown { drains: false }, 1, 1).check());
     let repaired = [safety(Case::Shutdown { drains: true }, 1, 1)];
-    let advice = panic_message(|| assert_fixed(&dir, &repaired));
-    assert!(advice.contains("accept_sample") && !advice.contains("Recheck::states"), "{advice}");
+    repaired[0].check().assert_holds();
+    assert_fixed(&dir, &repaired);
     assert_fixed_with(&dir, &repaired, Recheck::default().accept_sample().runs(50));
 }
 

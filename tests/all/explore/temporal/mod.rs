@@ -271,7 +271,7 @@ fn a_refinement_checks_a_step_back_from_the_depth_limit() {
 }
 
 #[test]
-fn a_sample_does_not_show_that_a_lasso_is_fixed() {
+fn a_lasso_that_has_moved_is_not_fixed() {
     let line = |last: u8| {
         let edges: Vec<Edge> = (0..last).map(|from| (from, 0, from + 1)).collect();
         Graph::new(&edges, &[Fair::weak(0)], 7)
@@ -280,7 +280,7 @@ fn a_sample_does_not_show_that_a_lasso_is_fixed() {
         let folder = tempfile::tempdir().expect("a folder");
         let checked = line(1).scenario(&property).explore();
         checked.assert_violates("p").save(&folder.path().join("lasso.json")).expect("it is saved");
-        // The dead end has only moved beyond the limit on states.
+        // The dead end has only moved, and fewer states do not keep the check from finding it.
         let effort = Recheck::default().states(3).accept_sample();
         pin_panic(|| assert_fixed_with(folder.path(), &[line(6).scenario(&property)], effort));
     }

@@ -6,9 +6,8 @@ use splitbrain::explore::Limits;
 use splitbrain::shrink::Effort;
 use splitbrain::simulate::{Fault, Plan, SimulationConfig, TimedFault};
 use splitbrain::testing::{Recheck, SimulationOptions, assert_fixed, assert_fixed_with};
-use splitbrain::{Faults, Goal, Invariant, Links, Saved, Scenario, Span, Units, Verdict};
+use splitbrain::{Faults, Invariant, Links, Saved, Scenario, Span, Units, Verdict};
 use tempfile::TempDir;
-use test_support::engine::edited;
 use test_support::engine::{explore_model, request, require};
 use test_support::golden::{line_with, panic_message, pin};
 
@@ -93,34 +92,22 @@ fn an_accepted_sample_includes_the_default_check() {
 }
 
 #[test]
-fn the_default_check_does_not_simulate_if_the_failing_one_did_not() {
+fn the_test_decides_whether_a_fix_is_simulated() {
     // Only a simulation repeats the job.
     let repeats = SimulationConfig::default().repeats(true);
     let fixed = [Jobs { renumbers: false }.draft().simulation(repeats)];
     let buggy = Jobs { renumbers: true }.draft();
-    let effort = Recheck::default().states(100).accept_sample();
+    let options = budget(0.01).accept_sample();
 
-    let searched = saved(&buggy.check_using(&budget(1.0).no_simulation()), "once");
-    assert_fixed_with(searched, &fixed, effort);
-    let explored = saved(&buggy.explore(), "once");
-    line_with(&panic_message(|| assert_fixed_with(explored, &fixed, effort)), "still violates");
-}
-
-#[test]
-fn each_file_gets_the_default_check_with_its_own_settings() {
-    // `once` needs inputs that are sent once, and `ran` needs more of them.
-    let ran = SimulationConfig::default().progress(Goal::event("ran", "A job runs.", |_| true));
-    let scenario = |renumbers| Jobs { renumbers }.draft().simulation(ran.clone());
-    let once = Jobs { renumbers: true }.draft().check_using(&budget(1.0).repeats(false));
-    let folder = saved(&once, "once");
-    let never = Goal::event("ran", "Never.", |_| false).within(20.s());
-    let never = SimulationConfig::default().progress(never);
-    let stalling = edited(scenario(false).simulation(never), |it| it.invariants = Vec::new());
-    let stalled = stalling.simulate_using(&SimulationOptions::new(1, 1).shrink_tries(0));
-    stalled.assert_violates("ran").save(&folder.path().join("stall.json")).unwrap();
-
-    let effort = Recheck::default().states(100).runs(5).accept_sample();
-    assert_fixed_with(folder, &[scenario(false)], effort);
+    for checked in [buggy.check_using(&budget(1.0).no_simulation()), buggy.explore()] {
+        let folder = saved(&checked, "once");
+        assert_fixed_with(&folder, &fixed, options.clone().no_simulation());
+        assert_fixed_with(&folder, &fixed, options.clone().repeats(false));
+        line_with(
+            &panic_message(|| assert_fixed_with(&folder, &fixed, &options)),
+            "still violates",
+        );
+    }
 }
 
 #[test]

@@ -68,22 +68,22 @@ impl Protocol for Counter {
 fn a_sample_has_all_the_requested_runs() {
     let verdict = Counter::FIXED.replay(Recheck::default().states(5).runs(1_500), &mut NoObserver);
     let Verdict::Holds { covered } = verdict else { panic!("{verdict}") };
-    line_with(&covered, "in 1500 sampled runs");
+    let runs = covered.split(' ').find_map(|word| word.replace(',', "").parse::<u64>().ok());
+    assert!(runs >= Some(1_500), "{covered}");
 }
 
 #[test]
 fn a_sample_does_not_make_up_for_a_step_that_is_not_modelled() {
     let folder = saved(&Counter::BUGGY.scenario().explore(), "count");
     let counter = || Counter { unsupported: Some(20), ..Counter::FIXED };
-    // With 5 states, only the default check gets as far as that step.
-    for (states, context) in [(5, "did not finish"), (100, "inconclusive")] {
-        let expected = format!("{context}: that is not modelled");
+    for states in [5, 100] {
+        let expected = "that is not modelled";
         let effort = Recheck::default().states(states).accept_sample();
         assert_fixed_with(&folder, &[Counter::FIXED.scenario()], effort);
 
         let assertion = || assert_fixed_with(&folder, &[counter().scenario()], effort);
-        line_with(&panic_message(assertion), &expected);
-        line_with(&counter().replay(effort, &mut NoObserver).to_string(), &expected);
+        line_with(&panic_message(assertion), expected);
+        line_with(&counter().replay(effort, &mut NoObserver).to_string(), expected);
     }
 }
 
@@ -134,7 +134,7 @@ fn a_replay_is_inconclusive_if_a_limit_stops_the_default_check() {
 
     assert!(replay(&mut NoObserver).holds());
     let Verdict::Inconclusive { why, .. } = replay(&mut Cancelled) else { panic!("it passes") };
-    line_with(&why, "did not finish: cancelled");
+    line_with(&why, "cancelled");
 }
 
 #[test]
@@ -182,7 +182,7 @@ fn an_assertion_fails_if_a_limit_stops_the_default_check() {
 
     let Some((code, printed)) = in_child(&[], recheck) else { return };
     assert_eq!(code, Some(101), "{printed}");
-    line_with(&printed, "the default check of `doubling` did not finish: out of memory");
+    line_with(&printed, "inconclusive: out of memory");
 }
 
 #[test]
@@ -232,7 +232,7 @@ fn a_sample_does_not_make_up_for_an_undecided_run() {
 
     // No walk near the saved trace gets as far as the last job.
     let half_fixed = || scenario(Some(6), true);
-    let expected = "did not finish: recovery is undecided";
+    let expected = "undecided";
     let assertion = || assert_fixed_with(folder_with(&file), &[half_fixed()], effort);
     line_with(&panic_message(assertion), expected);
     let model: &dyn AnyModel = &Scenarios::new("worker").check(half_fixed());
