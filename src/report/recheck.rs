@@ -9,8 +9,8 @@ use crate::util::words::pluralize;
 const RUNS_FACTOR: u64 = 20;
 /// but by default no fewer than the first of these. It exceeds the second only to match those runs.
 const DEFAULT_RUNS: (u64, u64) = (1_000, 100_000);
-/// The default and the greatest number of walks that follow a trace which no longer replays.
-const WALKS: (u64, u64) = (100, 1_000);
+/// The default and the greatest number of walks along a trace, and of runs with its inputs and faults.
+const RUNS_NEAR_TRACE: (u64, u64) = (100, 1_000);
 /// The default number of states up to which a search continues.
 const DEFAULT_STATES: usize = 1_000_000;
 /// The least budget of the default check. With less, it would hardly finish a run.
@@ -81,8 +81,8 @@ impl Recheck {
         self.runs
     }
 
-    pub(crate) fn walks(&self) -> u64 {
-        self.runs.unwrap_or(WALKS.0).min(WALKS.1)
+    pub(crate) fn runs_near_trace(&self) -> u64 {
+        self.runs.unwrap_or(RUNS_NEAR_TRACE.0).min(RUNS_NEAR_TRACE.1)
     }
 
     /// Returns the number of runs that follow the check of a file.

@@ -65,7 +65,7 @@ struct CaseCheck<'a> {
 }
 
 impl<'a> CaseCheck<'a> {
-    /// The bounds of `peers` traces share one budget.
+    /// The searches within the bounds of `peers` traces share one budget.
     #[inline]
     fn new(fix: &'a FixRequest<'a>, case: &Case, files: &[&Counterexample], peers: usize) -> Self {
         let mut scenario = case.scenario.clone();
@@ -89,7 +89,9 @@ impl<'a> CaseCheck<'a> {
         request.improves_advice = false;
         if case.scope >= Scope::Trace {
             (request.budget, runs) = (request.budget / peers as f64, 0);
-            (request.engine, request.runs, request.repeats) = (None, None, None);
+            // A fixed number of runs does not shrink with the budget, nor grow for lack of a proof.
+            request.runs = Some(fix.recheck.runs_near_trace());
+            (request.engine, request.repeats) = (None, None);
         }
         request.simulates &= case.scope != Scope::Unbounded;
         CaseCheck { fix, scope: case.scope, scenario, request, runs }

@@ -189,7 +189,7 @@ fn follow(
     if !seems_within_constraint(original, &file.steps) {
         near.constraints.clear();
     }
-    let walks = fix.recheck.walks();
+    let walks = fix.recheck.runs_near_trace();
     let walk = || walk_near(&near, &file.steps, &file.invariant, walks);
     match observer.interrupt(Duration::ZERO).run(walk) {
         Ok(Ok(Some((steps, failure))))

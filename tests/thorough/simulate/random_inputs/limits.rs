@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use splitbrain::conformance::Log;
 use splitbrain::proptest::prelude::*;
 use splitbrain::simulate::SimulationConfig;
-use splitbrain::testing::assert_fixed;
+use splitbrain::testing::{assert_fixed, assert_fixed_with};
 use splitbrain::*;
 use test_support::engine::require;
 use test_support::golden::{panic_message, pin};
@@ -109,8 +109,9 @@ fn a_check_without_an_accepted_input_is_vacuous_and_no_fix() {
     assert_is_vacuous(&scripted);
 
     let folder = saved(&scenario(Server::Limited(1)).explore(), "valid");
-    assert_fixed(&folder, &[scenario(Server::Limited(1_000))]);
-    let objection = panic_message(|| assert_fixed(&folder, &[scenario(Server::AcceptsLarge)]));
+    assert_fixed_with(&folder, &[scenario(Server::Limited(1_000))], brief());
+    let objection =
+        panic_message(|| assert_fixed_with(&folder, &[scenario(Server::AcceptsLarge)], brief()));
     assert!(objection.contains("vacuous"), "{objection}");
 }
 
@@ -140,7 +141,7 @@ fn shrinking_gives_no_client_more_inputs_than_a_run_does() {
         let mut found = inputs(&checked);
         found.sort();
         assert_eq!(found, [0, 10, 20]);
-        assert_fixed(saved(&checked, "valid"), &[scenario(Server::OneEach(false))]);
+        assert_fixed_with(saved(&checked, "valid"), &[scenario(Server::OneEach(false))], brief());
     }
 }
 

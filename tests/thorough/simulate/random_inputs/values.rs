@@ -6,7 +6,7 @@ use splitbrain::engine::NoObserver;
 use splitbrain::report::Assumption;
 use splitbrain::shrink::Effort;
 use splitbrain::simulate::Campaign;
-use splitbrain::testing::{SimulationOptions, assert_fixed, assert_reproduces};
+use splitbrain::testing::{SimulationOptions, assert_fixed, assert_fixed_with, assert_reproduces};
 use splitbrain::{NodeId, Scenario, To};
 use test_support::engine::run_campaign;
 use test_support::golden::{panic_message, pin};
@@ -92,7 +92,7 @@ fn a_file_reproduces_and_only_a_repair_passes() {
                 (build(Some(bug)).check_using(&brief()), tempfile::tempdir().unwrap());
             checked.assert_violates("equal").save(&folder.path().join("bug.json")).unwrap();
             assert_reproduces(&folder, &[build(Some(bug))]);
-            assert_fixed(&folder, &[build(None)]);
+            assert_fixed_with(&folder, &[build(None)], brief());
 
             // This passes the file's own steps, and has another bug that needs other values.
             let other = if bug == Bug::Truncates { Bug::Unescaped } else { Bug::Truncates };
