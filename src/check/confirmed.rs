@@ -15,12 +15,15 @@ pub(super) struct Confirmed {
     pub(super) gaps: Gaps,
     /// Whether a search has covered the whole scenario.
     pub(super) is_proved: bool,
+    /// Whether a known violation has ended any run.
+    pub(super) has_known: bool,
     pub(super) states: u64,
     pub(super) sampled: CheckSize,
 }
 
 impl From<CheckReport> for Confirmed {
     fn from(report: CheckReport) -> Confirmed {
+        let has_known = report.verdict_with_known() != report.verdict;
         let CheckReport { evidence, mut counterexamples, facts, mut gaps, size, finding, .. } =
             report;
         if evidence.verdict().holds() {
@@ -33,6 +36,7 @@ impl From<CheckReport> for Confirmed {
         Confirmed {
             is_proved: size.states > 0 && evidence.omitted.is_empty(),
             states: size.states as u64,
+            has_known,
             sampled: size,
             counterexample: counterexamples.pop(),
             evidence,
@@ -64,6 +68,7 @@ impl Confirmed {
 
     /// Adds further runs, which need not reach the goals by themselves.
     pub(super) fn add_runs(&mut self, runs: Confirmed) {
+        self.has_known |= runs.has_known;
         self.sampled.runs += runs.sampled.runs;
         self.gaps.omitted.extend(runs.gaps.omitted);
         (self.evidence.violation, self.counterexample) =

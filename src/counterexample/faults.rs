@@ -2,8 +2,10 @@
 //! combination that no check has had is no bug.
 
 use super::{Counterexample, FoundBy};
-use crate::protocol::Act;
+use crate::protocol::{Act, Protocol, Span};
 use crate::scenario::Faults;
+use crate::shrink::faults::ExtraFaults;
+use crate::simulate::Plan;
 use crate::system::replay::down_after;
 use crate::system::untyped::{AnyAct, AnyScenario};
 
@@ -15,6 +17,53 @@ impl Counterexample {
         let own = self.with_own_faults(declared.clone(), declared);
         let lifts_assumption = own.lost_only_when_down != declared.lost_only_when_down;
         self.failure(declared).with_missing_faults(&own).or(lifts_assumption.then_some(own))
+    }
+
+    /// Returns the scenario with one of each kind of fault that the steps have, and that neither its
+    /// search nor its simulation has. Returns `None` if there is no such kind.
+    #[inline]
+    pub(crate) fn with_missing_kinds(&self, scenario: &AnyScenario) -> Option<AnyScenario> {
+        let simulated =
+            ExtraFaults::default().with_simulated(scenario, &Plan::fault_free(Span::ZERO));
+        simulated.first_forbidden(scenario, &self.steps)?;
+
+        let mut wider = scenario.clone();
+        for step in &self.steps {
+            let Faults { crashes, restarts, wipes, drops, duplicates } = &mut wider.faults;
+            let budget = match step.act {
+                Act::Crash => crashes,
+                Act::Restart => restarts,
+                Act::Wiped => wipes,
+                Act::Drop { .. } => drops,
+                Act::Duplicate { .. } => duplicates,
+                Act::Deliver { .. } | Act::Timeout(_) | Act::Input { .. } | Act::Tick => continue,
+            };
+            *budget = (*budget).max(1);
+        }
+        self.allow_its_crashes(&mut wider);
+
+        let has_changed = wider.faults != scenario.faults || wider.may_crash != scenario.may_crash;
+        has_changed.then_some(wider)
+    }
+
+    /// Adds the nodes that the steps crash to those that may crash.
+    #[inline]
+    pub(crate) fn allow_its_crashes(&self, scenario: &mut AnyScenario) {
+        let Some(nodes) = &mut scenario.may_crash else { return };
+        for step in self.steps.iter().filter(|step| step.act == Act::Crash) {
+            if !nodes.contains(&step.node) {
+                nodes.push(step.node);
+            }
+        }
+    }
+
+    /// Returns whether a step delivers the message of a Byzantine node.
+    #[inline]
+    pub(crate) fn has_forgeries(&self) -> bool {
+        let Some(byzantine) = self.protocol.byzantine_nodes() else { return false };
+        self.steps.iter().any(|step| {
+            matches!(&step.act, Act::Timeout(timer) if byzantine.forgery_in(timer).is_some())
+        })
     }
 
     /// Adapts a `copy` of the `declared` scenario to the faults of the file's steps.

@@ -274,6 +274,8 @@ fn record(
     let mut file = Counterexample::new(scenario, steps, facts.needing(needs), found_by, minimality);
     let Given { budget, runs, simulation, effort_to_find, .. } = given;
     file.recorded.check = FindingCheck { budget, runs, simulation, effort_to_find, ..file.check() };
+    let digest = observer.interrupt(GRACE).run(|| super::rules::digest(scenario, &file.steps));
+    file.recorded.check.states = digest.unwrap_or_default();
     file.recorded.input_seeds = input_seeds;
     Counterexample { run, ..file }
 }

@@ -16,6 +16,7 @@ mod hints;
 pub(crate) mod listing;
 mod recorded;
 mod replay;
+mod rules;
 mod undecided;
 mod validate;
 
@@ -135,7 +136,7 @@ impl<P: Protocol> Counterexample<P> {
     ) -> Counterexample<P> {
         let saved = scenario.protocol.runtime().for_saving();
         let mut recorded = Recorded::of(&violation);
-        recorded.check.timing_assumptions = scenario.timing_assumptions.len();
+        recorded.check.rules = rules::count(scenario);
         Counterexample {
             format: FORMAT.to_string(),
             version: VERSION,
@@ -209,12 +210,6 @@ impl<P: Protocol> Counterexample<P> {
             SimulationSetting::AsDeclared if has_repeats => SimulationSetting::InputsRepeat,
             recorded => recorded,
         }
-    }
-
-    /// Returns whether `scenario` has gained a timing assumption. Format 1 does not say.
-    pub(crate) fn has_fewer_timing_assumptions(&self, scenario: &Scenario<P>) -> bool {
-        !self.recorded.is_migrated()
-            && self.check().timing_assumptions < scenario.timing_assumptions.len()
     }
 
     pub(crate) fn needs(&self) -> Needs {

@@ -245,7 +245,7 @@ impl Counterexample {
     pub(crate) fn without_former_wording(&self, scenario: &AnyScenario) -> Counterexample {
         let mut file = self.clone();
         if file.recorded.former_wording.take().is_some() {
-            file.recorded.check.timing_assumptions = scenario.timing_assumptions.len();
+            file.recorded.check.rules = super::rules::count(scenario);
         }
         file
     }

@@ -106,12 +106,12 @@ pub(crate) use rules::{ClientScript, ConstraintPredicate, StateConstraint, Timin
 pub use rules::{Clocks, TimerRule, Timers, To, Waypoint};
 pub use validate::InvalidScenario;
 
-/// Which rules of its scenario a replayed step must obey: the input guards, the bound on clock skew,
-/// the nodes that may crash, and the timing assumptions. After faults stop, they all apply.
+/// Which rules of its scenario a replayed step must obey. After faults stop, they all apply.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum StepRules {
     All,
-    OnlyTiming,
+    /// The input guards and the timing assumptions, but not the bound on clock skew, which no handler affects.
+    OnStates,
     None,
 }
 

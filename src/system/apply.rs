@@ -63,7 +63,6 @@ impl<P: Protocol> World<P> {
             sent.ok_or(Disabled::NotDeliverable { from, message })
         };
 
-        let is_exempt = scenario.step_rules != StepRules::All;
         match &step.act {
             Act::Deliver { from, message } => {
                 ensure(node.up, Disabled::Down)?;
@@ -79,16 +78,19 @@ impl<P: Protocol> World<P> {
             Act::Timeout(timer) => self.check_timeout(scenario, step, timer),
             Act::Input { input, .. } => {
                 ensure(node.up, Disabled::Down)?;
-                let is_allowed = is_exempt || scenario.guards_allow(self, me, input);
+                let is_allowed = scenario.step_rules == StepRules::None
+                    || scenario.guards_allow(self, me, input);
                 ensure(is_allowed, Disabled::InputGuarded(input))?;
                 ensure(node.accepts(&scenario.protocol, me, input), Disabled::InputRefused(input))
             }
             Act::Tick => {
                 ensure(node.clock.is_some(), Disabled::NoClock)?;
-                ensure(is_exempt || self.may_tick(scenario, me), Disabled::MaxSkew)
+                let is_allowed =
+                    scenario.step_rules != StepRules::All || self.may_tick(scenario, me);
+                ensure(is_allowed, Disabled::MaxSkew)
             }
             Act::Crash => {
-                ensure(is_exempt || scenario.can_crash(me), Disabled::MayNotCrash)?;
+                ensure(scenario.can_crash(me), Disabled::MayNotCrash)?;
                 ensure(node.up, Disabled::Down)
             }
             Act::Restart | Act::Wiped => ensure(!node.up, Disabled::Up),

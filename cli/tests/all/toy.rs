@@ -501,12 +501,13 @@ fn a_valid_file_whose_trace_diverges_gets_a_verdict() {
 }
 
 #[test]
-fn a_replay_that_violates_nothing_passes_only_with_a_proof_or_an_accepted_sample() {
+fn a_replay_that_violates_nothing_passes_only_if_the_check_holds() {
     let dir = with_counterexamples();
     let without_bug = format!("replay DIR/{GRANTS} --without-bug");
-    for (flags, code) in [("", 0), ("--states 3", 3), ("--states 3 --runs 7 --accept-sample", 0)] {
+    // Even the least budget ends this search.
+    for flags in ["", "--states 3", "--states 3 --runs 7 --accept-sample"] {
         let output = run_toy(dir.path(), &format!("{without_bug} {flags}"));
-        assert_eq!(output.code, code, "{flags}: {}{}", output.out, output.err);
+        assert_eq!(output.code, 0, "{flags}: {}{}", output.out, output.err);
         pin(&output.out);
     }
     // Without its last step the trace runs to its end, and the bug is still there.

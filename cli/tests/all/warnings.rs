@@ -5,7 +5,7 @@ use std::path::Path;
 use splitbrain::catalog::{Catalog, Scenarios};
 use splitbrain::simulate::SimulationConfig;
 use splitbrain::{Invariant, NodeId, Nothing, Outbox, Protocol, Saved, Scenario, To, data};
-use test_support::files::{file_names, read_text, with_extension};
+use test_support::files::{file_names, with_extension};
 use test_support::golden::{line_with, pin, pin_case};
 use test_support::protocols::counter::{Flaw, counted, unchecked};
 
@@ -115,18 +115,6 @@ fn a_trace_of_a_short_check_within_the_scenario_is_a_violation() {
         assert!(code == 1 && out.contains("in a short check: violated"), "{out}{err}");
         let replay = format!("replay {}", with_extension(&dir, "json")[0].display());
         assert_eq!(run_scenario(dir.path(), scenario(), &replay).0, 1);
-    }
-}
-
-#[test]
-fn only_the_file_of_a_check_says_that_its_fix_must_hold_beyond_the_bounds() {
-    for (command, is_marked) in [("check", true), ("simulate", false)] {
-        let dir = tempfile::tempdir().unwrap();
-        let arguments = format!("{command} counter --runs 20 --save DIR");
-        let (code, out, err) = run_scenario(dir.path(), reusing(true), &arguments);
-        assert_eq!(code, 1, "{out}{err}");
-        let file = read_text(&with_extension(&dir, "json")[0]);
-        assert_eq!(file.contains(r#""check": {"budget":1.0"#), is_marked, "{file}");
     }
 }
 

@@ -71,7 +71,10 @@ impl<'a> CaseCheck<'a> {
         let mut scenario = case.scenario.clone();
         let has_failed = |name: &str| files.iter().any(|file| file.invariant == name);
         scenario.retain_invariants(|invariant| has_failed(invariant.name));
-        scenario.simulation.progress.take_if(|goal| !has_failed(goal.name));
+        if scenario.simulation.progress.take_if(|goal| !has_failed(goal.name)).is_some() {
+            // The goal may be why clients repeat their scripts.
+            scenario.simulation.repeats = Some(case.scenario.repeats());
+        }
         scenario.protocol = scenario.protocol.setting_aside(fix.known);
 
         let mut request = fix.request.clone();
@@ -93,7 +96,9 @@ impl<'a> CaseCheck<'a> {
             request.runs = Some(fix.recheck.runs_near_trace());
             (request.engine, request.repeats) = (None, None);
         }
-        request.simulates &= case.scope != Scope::Unbounded;
+        // A strategy would add its clients to those of the trace, which already stand for them.
+        let has_strategy = case.scope == Scope::Trace && scenario.has_random_inputs();
+        request.simulates &= case.scope != Scope::Unbounded && !has_strategy;
         CaseCheck { fix, scope: case.scope, scenario, request, runs }
     }
 

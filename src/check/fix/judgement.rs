@@ -10,9 +10,9 @@ use crate::observer::Observer;
 use crate::protocol::Protocol;
 use crate::report::ProofAdvice;
 use crate::report::limitations::drift_note;
-use crate::scenario::Violation;
 use crate::scenario::facts::Note;
 use crate::scenario::verdict::{Evidence, Omission};
+use crate::scenario::{Invariant, Violation};
 use crate::shrink::FixStatus;
 use crate::shrink::fix_status::contains;
 use crate::system::Replay;
@@ -21,7 +21,7 @@ use crate::system::untyped::AnyScenario;
 use crate::util::words::pluralize;
 
 /// What is covered if no check has ended.
-const REPLAYED: &str = "the recorded run no longer fails";
+const REPLAYED: &str = "only the recorded run was checked";
 
 pub(crate) struct Judgement {
     pub(crate) replay: Replay,
@@ -55,7 +55,7 @@ impl Judgement {
         Judgement {
             replay,
             status: None,
-            evidence: Evidence { covered: "as saved".to_string(), ..Evidence::default() },
+            evidence: Evidence { covered: REPLAYED.to_string(), ..Evidence::default() },
             counterexample: None,
             advice: None,
             notes: Vec::new(),
@@ -169,6 +169,11 @@ impl Judgement {
             };
         }
 
+        let except = "apart from known violations; nothing after those was checked".to_string();
+        if report.has_known && !self.notes.contains(&except) {
+            self.notes.push(except);
+        }
+
         self.runs += report.sampled.runs;
         if let Some(omission) = gaps.omitted.first() {
             self.omit(omission.clone());
@@ -199,7 +204,11 @@ impl Judgement {
     /// Says what was covered, and decides whether that is enough.
     #[inline]
     pub(super) fn conclude(&mut self, fix: &FixRequest<'_>, file: &Counterexample) {
-        self.evidence.covered = self.covered();
+        let invariant = fix.declared.find_invariant(&file.invariant);
+        self.evidence.covered = match invariant.and_then(Invariant::convergence_rules) {
+            Some(_) => self.covered("on one schedule from each state of"),
+            None => self.covered("exhaustively within"),
+        };
         if self.evidence.violation.is_some() || !self.evidence.omitted.is_empty() {
             return;
         }
@@ -270,13 +279,14 @@ impl Judgement {
         }
     }
 
-    fn covered(&self) -> String {
+    /// `how` says what a search that has ended shows of the property.
+    fn covered(&self, how: &str) -> String {
         let mut parts = Vec::new();
-        if !self.proved.is_empty() {
-            let scopes = Vec::from_iter(self.proved.iter().map(|(scope, _)| scope.describe()));
-            let states =
-                pluralize(self.proved.iter().map(|(_, states)| states).sum::<u64>(), "state");
-            parts.push(format!("exhaustively within {} ({states})", scopes.join(" and ")));
+        if let Some((first, _)) = self.proved.first() {
+            let others = if self.proved.len() > 1 { " and what else the file needs" } else { "" };
+            let states = self.proved.iter().map(|(_, states)| states).sum::<u64>();
+            let states = pluralize(states, "state");
+            parts.push(format!("{how} {}{others} ({states})", first.describe()));
         }
         if self.runs > 0 {
             parts.push(format!("in {}", pluralize(self.runs, "sampled run")));

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use crate::check::fix::{FixRequest, KeptFile};
 use crate::counterexample::Counterexample;
-use crate::scenario::{InvariantKind, NO_PANIC};
+use crate::scenario::{InvariantKind, NO_PANIC, StepRules};
 use crate::shrink::fix_status::{bounded_by, contains, stays_within_constraint};
 use crate::system::LivenessViolation;
 use crate::system::untyped::AnyScenario;
@@ -91,12 +91,15 @@ impl Case {
         let [ours, theirs] = [self, other].map(|case| &case.scenario);
         let settings =
             |it: &AnyScenario| (it.nodes, it.links, it.repeats(), it.lost_only_when_down);
+        let bounds =
+            |it: &AnyScenario| (it.constraints.len(), it.prefix.is_some(), it.may_crash.clone());
         let faults = |file: &Counterexample| (file.needs(), file.failure(ours).cuts());
 
         let is_alike = self.scope == other.scope
             && this.invariant == that.invariant
             && faults(this) == faults(that)
             && settings(ours) == settings(theirs)
+            && bounds(ours) == bounds(theirs)
             && ours.protocol == theirs.protocol;
         match self.scope {
             Scope::Trace => is_alike && contains(ours, &that.steps),
@@ -114,6 +117,8 @@ fn wider(fix: &FixRequest<'_>, declared: &AnyScenario, kept: &KeptFile) -> Optio
         let larger = wider.as_ref().unwrap_or(declared).with_nodes(file.nodes.max(declared.nodes));
         wider = Some(AnyScenario { links: file.links, ..larger });
     }
+
+    wider = file.with_missing_kinds(wider.as_ref().unwrap_or(declared)).or(wider);
 
     let protocol = kept.own_scenario(declared).protocol;
     if protocol != declared.protocol {
@@ -152,7 +157,7 @@ fn around_trace(
     }
 
     let prefix = own.prefix.clone().filter(|(_, steps)| trace.starts_with(steps));
-    let mut around = bounded_by(&own, trace);
+    let mut around = AnyScenario { step_rules: StepRules::All, ..bounded_by(&own, trace) };
     if !is_within {
         around.constraints.clear();
     }

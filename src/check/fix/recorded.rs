@@ -16,7 +16,7 @@ use crate::shrink::fix_status::{bounded_by, has_cause, seems_within_constraint, 
 use crate::simulate::Rerun;
 use crate::system::Replay;
 use crate::system::replay::ReplayDivergence;
-use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
+use crate::system::untyped::AnyScenario;
 use crate::system::waiting::{Wait, give_ups};
 
 /// A saved counterexample, and the fixed scenario with its cluster and links.
@@ -35,13 +35,13 @@ impl KeptFile {
     ) -> Result<KeptFile, FileError> {
         let file = file.moved_to(declared);
         let restored = file.restore(declared.clone());
-        file.validate(&restored, file_name)?;
+        file.validate(&AnyScenario { may_crash: None, ..restored.clone() }, file_name)?;
         let (protocol, bug) = (declared.protocol.clone(), declared.bug.clone());
         Ok(KeptFile { file, restored: AnyScenario { protocol, bug, ..restored } })
     }
 
     /// Returns the restored scenario with the faults of the file, and with the scheduler and the
-    /// Byzantine messages that its steps need.
+    /// Byzantine messages that its steps need. Its replays ignore the rules that merely exclude them.
     #[inline]
     pub(super) fn own_scenario(&self, declared: &AnyScenario) -> AnyScenario {
         let KeptFile { file, restored } = self;
@@ -49,14 +49,14 @@ impl KeptFile {
         own.protocol =
             own.protocol.runtime().scheduled_like(&file.protocol).unwrap_or(own.protocol);
 
-        let is_forged = |step: &AnyStep| match (&step.act, file.protocol.byzantine_nodes()) {
-            (AnyAct::Timeout(timer), Some(byzantine)) => byzantine.forgery_in(timer).is_some(),
-            _ => false,
-        };
-        if file.steps.iter().any(is_forged) {
+        if file.has_forgeries() {
             own.protocol =
                 own.protocol.runtime().forging_like(&file.protocol).unwrap_or(own.protocol);
         }
+        file.allow_its_crashes(&mut own);
+
+        let is_excluded = file.meets_new_rules(&own);
+        own.step_rules = if is_excluded { StepRules::None } else { StepRules::OnStates };
 
         let facts = file.failure(&own);
         let own = facts.for_replay(&own).into_owned();
@@ -79,10 +79,20 @@ pub(super) fn judge(
         return judgement;
     }
 
+    if file.breaks_nothing() {
+        judgement.evidence.covered = "as saved".to_string();
+    } else if KnownViolation::find(fix.known, restored, &file.failure(restored)).is_some() {
+        judgement.refuse("a known violation of the options includes that of the file".to_string());
+    }
+
     let own = &kept.own_scenario(fix.declared);
     let divergence = match replay(fix, file, own) {
         Replay::Breaks { steps, violation } => {
             judgement.is_excluded = true;
+            if let Replay::WentAnotherWay(refused) = &judgement.replay {
+                let (step, why) = describe_divergence(file, restored, refused);
+                judgement.notes.push(format!("{step} cannot happen in the scenario: {why}"));
+            }
             judgement.confirm(file.ending_at(steps, &violation), file, own, observer);
             return judgement;
         }
@@ -102,6 +112,11 @@ pub(super) fn judge(
 
     match (divergence, &file.run) {
         (Some(divergence), _) => follow(fix, file, own, &divergence, &mut judgement, observer),
+        (None, Some(_)) if own.step_rules == StepRules::None => {
+            let why = "the scenario has a new input guard or timing assumption, which may only exclude \
+                       the stalled run; if you have dropped that case, remove the file";
+            judgement.refuse(why.to_string());
+        }
         (None, Some(stall)) => repeat_plan(stall, file, own, &mut judgement, observer),
         (None, None) => continue_undecided(file, own, &mut judgement, observer),
     }
@@ -115,7 +130,16 @@ pub(super) fn judge(
 #[inline]
 fn replay(fix: &FixRequest<'_>, file: &Counterexample, scenario: &AnyScenario) -> Replay {
     let replay = file.replayed(scenario);
-    let (Replay::Breaks { steps, .. }, true) = (&replay, fix.claims_repair) else { return replay };
+    let (Replay::Breaks { steps, violation }, true) = (&replay, fix.claims_repair) else {
+        return replay;
+    };
+    // The checks say that a known violation hides what would follow it.
+    let is_known =
+        |failure: &Violation| KnownViolation::find(fix.known, scenario, failure).is_some();
+    if is_known(violation) && !is_known(&file.failure(scenario)) && !file.has_same_words(violation)
+    {
+        return Replay::RanToEnd;
+    }
     if let Some(stall) = &file.run {
         let is_repaired = stall.is_no_longer_stuck(scenario, &file.invariant);
         return if is_repaired { Replay::RanToEnd } else { replay };
@@ -161,9 +185,7 @@ fn follow(
     judgement: &mut Judgement,
     observer: &mut dyn Observer,
 ) {
-    let step = describe_step(own, &divergence.step, false);
-    let step = format!("step {} ({step})", file.step_number(divergence.at + 1));
-    let why = describe_refusal(own, &divergence.step, &divergence.why);
+    let (step, why) = describe_divergence(file, own, divergence);
     if file.run.is_some() {
         return judgement.refuse(format!("does not reach `{}`: {why}", file.invariant));
     }
@@ -171,12 +193,6 @@ fn follow(
         return judgement.refuse(format!("{step} cannot happen any more: {why}"));
     }
 
-    let original = &own.clone().configured(&file.protocol);
-    if let Some((lifted, steps, violation)) = replay_excluded(fix, file, own, original) {
-        judgement.is_excluded = true;
-        judgement.notes.push(format!("{step} cannot happen in the scenario: {why}"));
-        return judgement.confirm(file.ending_at(steps, &violation), file, &lifted, observer);
-    }
     if !has_cause(&file.steps, divergence) {
         judgement.stale = Some(format!(
             "the file is stale: {step} cannot happen, and nothing before leads to it; \
@@ -186,7 +202,7 @@ fn follow(
 
     // A refactoring may only have renumbered the messages.
     let mut near = bounded_by(own, &file.steps);
-    if !seems_within_constraint(original, &file.steps) {
+    if !seems_within_constraint(&own.clone().configured(&file.protocol), &file.steps) {
         near.constraints.clear();
     }
     let walks = fix.recheck.runs_near_trace();
@@ -209,30 +225,14 @@ fn follow(
     }
 }
 
-/// Returns the violation of a run that only the scenario keeps from happening, with the number of its
-/// steps and the scenario in which it replays. `original` has the configuration of the file.
-#[inline]
-fn replay_excluded(
-    fix: &FixRequest<'_>,
+/// Names the step that cannot happen, and says why.
+fn describe_divergence(
     file: &Counterexample,
-    own: &AnyScenario,
-    original: &AnyScenario,
-) -> Option<(AnyScenario, usize, Violation)> {
-    // A repair may change what an unchanged rule sees. Then the rule still admits the old run.
-    if original.protocol != own.protocol && file.replayed(original).violation().is_some() {
-        return None;
-    }
-
-    // The repair may also be to send the message for which a timer has always waited.
-    let step_rules = match file.has_fewer_timing_assumptions(own) {
-        true => StepRules::None,
-        false => StepRules::OnlyTiming,
-    };
-    let lifted = AnyScenario { step_rules, ..own.clone() };
-    match replay(fix, file, &lifted) {
-        Replay::Breaks { steps, violation } => Some((lifted, steps, violation)),
-        Replay::RanToEnd | Replay::WentAnotherWay(_) => None,
-    }
+    scenario: &AnyScenario,
+    ReplayDivergence { at, step, why, .. }: &ReplayDivergence,
+) -> (String, String) {
+    let (number, label) = (file.step_number(at + 1), describe_step(scenario, step, false));
+    (format!("step {number} ({label})"), describe_refusal(scenario, step, why))
 }
 
 /// Repeats the plan of a stalled run. Any change to the protocol may have shifted the random numbers

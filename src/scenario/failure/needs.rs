@@ -158,9 +158,12 @@ pub(crate) struct FindingCheck {
     /// The number of runs that it took to find, if that exceeds the number of its own run.
     #[serde(rename = "runs_to_find", skip_serializing_if = "is_default")]
     pub(crate) effort_to_find: Option<u64>,
-    /// The number of timing assumptions in its scenario.
+    /// The number of input guards and timing assumptions in its scenario.
     #[serde(skip_serializing_if = "is_default")]
-    pub(crate) timing_assumptions: usize,
+    pub(crate) rules: usize,
+    /// If there are any, a digest of the states of its run.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(crate) states: Option<u32>,
 }
 
 impl Violation {

@@ -73,7 +73,9 @@ fn print_pass(
 ) {
     let is_sample = matches!(judgement.status, Some(FixStatus::FixedAsDrawn { .. }));
     let caveat = if is_sample { "; this is a sample, not a proof" } else { "" };
-    eprintln!("{name}: no violation, checked {}{caveat}", judgement.evidence.covered);
+    let property =
+        if file.breaks_nothing() { String::new() } else { format!(" of `{}`", file.invariant) };
+    eprintln!("{name}: no violation{property}, checked {}{caveat}", judgement.evidence.covered);
     if kept.file.links != file.links {
         eprintln!("note: the links differ from the file's, and may be the only fix");
     }
@@ -110,12 +112,9 @@ fn objection(saved: &SavedFile<'_>, kept: &KeptFile, judgement: Judgement) -> Ob
                 counterexample.iter().any(|it| file.steps.starts_with(&it.file.steps));
             let run = match is_saved_run && file.run.is_none() {
                 true => "its run",
-                false => "no longer replays, but another run",
+                false => "its run no longer fails, but another run",
             };
             format!("{run} still violates `{invariant}`: {reason}")
-        }
-        (_, verdict @ Verdict::Vacuous { .. }) => {
-            format!("{verdict}; checked {}", evidence.covered)
         }
         (_, verdict) => verdict.to_string(),
     };
@@ -132,8 +131,8 @@ fn objection(saved: &SavedFile<'_>, kept: &KeptFile, judgement: Judgement) -> Ob
     let mut text = format!("{}: {why}", saved.name);
     text.extend(notes.iter().map(|note| format!("\nnote: {note}")));
     if is_beyond_bounds {
-        text += "\nIf the scenario is valid only within its bounds, call `assert_fixed_with(folder, \
-                 scenarios, CheckOptions::new().no_simulation())`.";
+        text += "\nThat run exceeds the scenario's bounds. If the protocol need only be correct within them, \
+                 pass `CheckOptions::new().no_simulation()` to `assert_fixed_with`.";
     }
     if let Some(ProofAdvice { more_states, bounds }) = advice {
         text += "\nTo accept a sample, call `assert_fixed_with(folder, scenarios, \

@@ -66,7 +66,8 @@ pub fn assert_fixed<P: Saved>(folder: impl AsRef<Path>, scenarios: &[Scenario<P>
 }
 
 /// Like [`assert_fixed`], with the [`CheckOptions`] of the check, or with a [`Recheck`](super::Recheck).
-/// A budget or a number of runs among them replaces the effort that has found the files.
+/// A budget or a number of runs among them replaces the effort that has found the files. Warnings are neither
+/// reported nor denied: keep the scenario's own check for those, and for its other properties.
 ///
 /// ```no_run
 /// # use splitbrain::{Saved, Scenario};

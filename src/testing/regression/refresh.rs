@@ -36,9 +36,9 @@ pub(super) enum NotRefreshed {
 /// Where a new trace comes from.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Source {
-    /// The steps of the old file, as far as they can be adapted to today's messages.
+    /// All steps of the old file, adapted to today's messages.
     OldSteps,
-    Check,
+    Other,
 }
 
 pub(super) fn is_requested() -> bool {
@@ -148,7 +148,9 @@ fn find_again(
         Replay::WentAnotherWay(_) | Replay::RanToEnd => None,
     };
     if let Some(found) = adapted.and_then(|failure| saved.finish(failure, scenario)) {
-        return Ok((found.file, Source::OldSteps));
+        // A failure at an earlier step may be a new bug, which hides the old one.
+        let is_whole = found.file.steps.len() == steps.len();
+        return Ok((found.file, if is_whole { Source::OldSteps } else { Source::Other }));
     }
 
     let recheck = Recheck::default().accept_sample();
@@ -157,7 +159,7 @@ fn find_again(
     let options = CheckOptions::new();
     let judgement = fix.check(&[kept], &mut TestObservers::new(&saved.name, &options)).remove(0);
     match judgement.counterexample {
-        Some(found) if found.file.invariant == *invariant => Ok((found.file, Source::Check)),
+        Some(found) if found.file.invariant == *invariant => Ok((found.file, Source::Other)),
         _ if judgement.passes() => Err(NotRefreshed::NoViolation(judgement.evidence.covered)),
         _ => Err(NotRefreshed::Undecided(judgement.evidence.verdict_in(scenario).to_string())),
     }

@@ -38,6 +38,9 @@ fn objection(saved: &SavedFile<'_>, timer_type: &'static str) -> Option<Objectio
 
     let advice = if file.breaks_nothing() {
         String::new()
+    } else if file.is_undecided() && !matches!(replay, Replay::Breaks { .. }) {
+        "\nIf the check is still undecided, replace the file with the one that it saves."
+            .to_string()
     } else if refresh::is_requested() {
         let why = refresh::update_failure(saved, scenario, &replay, timer_type).err()?;
         format!("\nThe file is not refreshed: {why}")

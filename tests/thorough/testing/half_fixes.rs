@@ -147,5 +147,5 @@ fn a_violation_counts_for_every_file_of_its_property() {
     let searched = sender(Some(0)).explore();
     searched.assert_violates("acked").save(&folder.path().join("a.json")).unwrap();
     let objection = panic_message(|| assert_fixed(&folder, &[sender(Some(3))]));
-    assert_eq!(objection.matches(".json: no longer replays").count(), 2, "{objection}");
+    assert_eq!(objection.matches(".json: its run no longer fails").count(), 2, "{objection}");
 }

@@ -122,7 +122,7 @@ fn a_test_can_say_that_its_scenario_is_valid_only_within_its_bounds() {
 #[test]
 fn a_half_fix_is_checked_with_the_kinds_of_fault_that_the_scenario_has_dropped() {
     let folder = keep("dropped", sender(0).explore(), "answered");
-    assert_rejected(&folder, sender(3).faults(Faults::NONE));
+    assert_rejected(&folder, sender(15).faults(Faults::NONE));
     assert_fixed(&folder, &[sender(None).faults(Faults::NONE)]);
 
     let mut renumbered = sender(0).faults(Faults::NONE);
@@ -139,6 +139,52 @@ fn an_input_guard_is_no_fix() {
 }
 
 #[test]
+fn a_stricter_guard_is_no_fix() {
+    let guarded = |least: u32| parser(100..200).input_guard(move |_, _, size| *size >= least);
+    assert_excluded(&keep("stricter", check(&guarded(50)), "no-panic"), guarded(200));
+}
+
+#[test]
+fn a_guard_is_no_fix_after_a_renumbering() {
+    let folder = keep("renumbered-guard", sender(0).explore(), "answered");
+    let mut guarded = sender(0).input_guard(|_, _, _| false);
+    guarded.goals.clear();
+    guarded.protocol.tag = 1;
+    line_with(&panic_message(|| assert_fixed(&folder, &[guarded])), "still violates");
+}
+
+#[test]
+fn a_progress_goal_repeats_the_inputs_for_every_property() {
+    /// Counts its inputs, and panics at this count.
+    #[data(Saved)]
+    struct Counter(u32);
+
+    impl Protocol for Counter {
+        type State = u32;
+        type Message = Nothing;
+        type Timer = Nothing;
+        type Input = ();
+        type Event = ();
+        fn start(&self, _: &mut Outbox<Self>) -> u32 {
+            0
+        }
+        fn on_message(&self, _: &mut u32, _: NodeId, _: Nothing, _: &mut Outbox<Self>) {}
+        fn on_input(&self, count: &mut u32, _: (), out: &mut Outbox<Self>) {
+            *count += 1;
+            assert_ne!(*count, self.0);
+            out.emit(());
+        }
+    }
+
+    let counter = |limit| {
+        let scenario = Scenario::new("counter", Counter(limit), 1).client([(at(0), ())]);
+        scenario.goal(any_event()).simulation(progress(Goal::event("live", "", |_| true)))
+    };
+    let folder = keep("progress", counter(1).explore(), "no-panic");
+    line_with(&panic_message(|| assert_fixed(&folder, &[counter(2)])), "still violates");
+}
+
+#[test]
 fn a_restart_is_no_fix() {
     let quorum = |acks, faults| {
         Scenario::new("quorum", Quorum { acks }, 4)
@@ -152,6 +198,9 @@ fn a_restart_is_no_fix() {
     let folder = keep("restart", check(&quorum(3, stays_down)), "answered");
     assert_excluded(&folder, quorum(3, CRASH));
     assert_fixed(&folder, &[quorum(2, CRASH)]);
+
+    assert_excluded(&folder, quorum(3, stays_down).may_crash([]));
+    assert_fixed(&folder, &[quorum(2, stays_down).may_crash([])]);
 }
 
 /// n1 takes over when its timer fires, unless it has heard from n0. It also obeys any message.
@@ -215,6 +264,13 @@ fn a_new_timing_assumption_is_no_fix() {
 }
 
 #[test]
+fn a_wider_timing_assumption_is_no_fix() {
+    let waits =
+        |is_long: bool| backup(true, 0).timers_wait_for("long", move |_| is_long, |_, _| true);
+    assert_excluded(&keep("wider", waits(false).explore(), "alone"), waits(true));
+}
+
+#[test]
 fn a_message_for_which_a_timer_has_always_waited_is_a_fix() {
     let folder = keep("heartbeat", patient(backup(false, 0)).explore(), "alone");
     assert_fixed(&folder, &[patient(backup(true, 0))]);
@@ -262,7 +318,9 @@ fn a_known_violation_may_remain_beside_the_fixed_one() {
     assert!(!passes(|| assert_fixed(&folder, &picky(&[2]))));
     assert_fixed_with(&folder, &picky(&[2]), known("input 2"));
     // The violation of the file itself cannot be set aside.
-    assert!(!passes(|| assert_fixed_with(&folder, &picky(&[1, 2]), known("input"))));
+    for bugs in [&[1, 2][..], &[2]] {
+        assert!(!passes(|| assert_fixed_with(&folder, &picky(bugs), known("input"))));
+    }
 }
 
 #[test]

@@ -34,7 +34,8 @@ fn delete(value: Option<u8>) -> u8 {
     value.unwrap()
 }
 
-/// Has two bugs with the same reason. From version 2 on, a request takes one more step.
+/// Has two bugs with the same reason. In version 2, a request takes one more step. Version 3
+/// has a third bug, which comes earlier.
 #[data(Saved)]
 struct Store;
 
@@ -49,6 +50,9 @@ impl Protocol for Store {
     }
     fn on_input(&self, _: &mut Option<u8>, deletes: bool, out: &mut Outbox<Self>) {
         let version = VERSION.load(Relaxed);
+        if version == 3 {
+            read(None);
+        }
         out.send(NodeId(u8::from(version < 2)), (version, deletes))
     }
     fn on_message(
@@ -98,6 +102,15 @@ fn each_of_two_bugs_with_one_reason_is_found_again_along_its_own_steps() {
 fn a_panic_that_a_search_has_found_may_be_another_bug() {
     let Some(printed) = refreshing(|| assert!(refresh_two_bugs("rerouted", 2) > 0)) else { return };
     assert!(line_with(&printed, "was: ").contains("at an unknown line"), "{printed}");
+    line_with(&printed, "they may be two bugs");
+    assert!(!printed.contains("remove"), "{printed}");
+}
+
+#[test]
+fn a_panic_at_an_earlier_step_may_be_another_bug() {
+    let Some(printed) = refreshing(|| assert_eq!(refresh_two_bugs("earlier", 3), 2)) else {
+        return;
+    };
     line_with(&printed, "they may be two bugs");
     assert!(!printed.contains("remove"), "{printed}");
 }
