@@ -157,6 +157,9 @@ impl Judgement {
             }
 
             self.is_excluded = scope == Scope::Wider;
+            if scope == Scope::Unbounded {
+                self.notes.push("the scenario's bounds only hide that loop".to_string());
+            }
             return match counterexample {
                 // Within the bounds of a trace, other things may happen after faults stop.
                 Some(Finished { file, .. }) if scope == Scope::Trace => self.confirm(
@@ -188,7 +191,8 @@ impl Judgement {
         } else if self.unproved.is_none() && scope != Scope::Waypoints {
             let more_states =
                 !gaps.grows_forever && kept.file.run.is_none() && !fix.declared.lacks_scripts();
-            let bounds = if scope == Scope::Declared { &facts.suggested_bounds[..] } else { &[] };
+            let has_bounds = scope == Scope::Declared && kept.file.run.is_none();
+            let bounds = if has_bounds { &facts.suggested_bounds[..] } else { &[] };
             self.unproved = Some((scope, ProofAdvice { more_states, bounds: bounds.to_vec() }));
         }
 

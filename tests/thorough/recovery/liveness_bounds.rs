@@ -87,7 +87,7 @@ fn a_bound_that_hides_the_loop_is_no_fix() {
 #[test]
 fn a_lasso_that_cannot_be_ruled_out_beyond_the_bounds_needs_a_sample_to_be_accepted() {
     let folder = saved(&ring(3, false).depth(5), "leaves");
-    let large = [ring(1_000, true).depth(5)];
+    let large = [ring(1_000_000, true).depth(5)];
     let effort = Recheck::default().states(100);
     pin_panic(|| assert_fixed_with(&folder, &large, effort));
     assert_fixed_with(&folder, &large, effort.accept_sample());
