@@ -26,10 +26,17 @@ pub(crate) fn format_setting(model: &dyn AnyModel, name: &str, value: u64) -> St
 /// Like [`format_setting`], but adds the description of a switch, whose name and value say little.
 pub(crate) fn explain_setting(model: &dyn AnyModel, name: &str, value: u64) -> String {
     let setting = format_setting(model, name, value);
-    match model.parameters().iter().find(|it| it.name == name && it.range == (0..=1)) {
-        Some(switch) => format!("{setting} ({})", about(model, switch).trim_end_matches('.')),
-        None => setting,
-    }
+    let is_switch = |parameter: &&Parameter| parameter.name == name && parameter.range == (0..=1);
+    let Some(switch) = model.parameters().iter().find(is_switch) else { return setting };
+
+    let about = about(model, switch);
+    let sentence = about.split(". ").next().unwrap_or(about).trim_end_matches('.');
+    let meaning = match sentence.strip_prefix("1: ") {
+        // A case such as `0: it does not` cannot stand alone, but the first can.
+        Some(cases) if value == 1 => cases.split("; 0: ").next().unwrap_or(cases),
+        _ => sentence,
+    };
+    format!("{setting} ({meaning})")
 }
 
 /// Returns the description of a parameter.

@@ -210,12 +210,14 @@ fn only_the_reader_of_format_1_parses_a_reason() {
         assert_eq!(with_parts(&searching, &calls), [""; 0]);
 
         // These guess which nodes, values and source lines a reason mentions, or look for a known
-        // violation's text.
+        // violation's text. The cause of an undecided run only gains the word "still".
         let exempt = [
             ("src/scenario/failure/identity.rs", "split"),
             ("src/explain/compact/states.rs", "split"),
             ("src/system/causality.rs", "split"),
             ("src/scenario/audit.rs", "contains"),
+            ("src/explain/undecided.rs", "contains"),
+            ("src/explain/undecided.rs", "split"),
         ];
         let mut parsers = with_parts(&all, &[&format!("reason.{search}(")]);
         parsers.retain(|path| !exempt.contains(&(path, search)));
