@@ -168,7 +168,7 @@ fn chosen_bounds_with_a_reset_do_not_say_no_faults() {
     scenario.goals.clear();
     let checked = scenario.check_using(&CheckOptions::new().budget(0.02).threads(1));
     let notes = Vec::from_iter(checked.facts().notes.iter().map(ToString::to_string)).join("\n");
-    assert!(notes.contains("crashes ≤ 0") && !notes.contains("no faults"), "{notes}");
+    assert!(notes.contains("no crashes") && !notes.contains("no faults"), "{notes}");
 }
 
 #[test]
@@ -321,10 +321,10 @@ fn the_wrappers_keep_their_auto_traits() {
 fn a_run_that_reconnects_forever_is_explained_by_its_handles() {
     let limits = Limits { states: Some(50_000), ..Limits::default() };
     let scenario = Sessions::RejectsNew.watching(1).depth(6);
-    test_support::engine::assert_verdict(
-        &scenario.explore_using(&limits.into()).verdict,
-        "inconclusive",
-    );
+    let checked = scenario.explore_using(&limits.into());
+    test_support::engine::assert_verdict(&checked.verdict, "inconclusive");
+    let notes = format!("{:?}", checked.facts().notes);
+    assert!(notes.contains("server keeps taking handles"), "{notes}");
 }
 
 #[test]
