@@ -465,8 +465,9 @@ impl Catalog {
         let header = Header::parse(text, file_name)?;
         self.model(&header.model).map_err(|_| {
             let unknown = format!(
-                "this program has no model `{}`: a program with a catalog of your own reads its files \
-                 (`splitbrain_cli::run`)",
+                "this program has no model `{}`; if a test has saved the file, open the .html or \
+                 .txt file beside it, or build a command line for your scenarios with \
+                 `splitbrain_cli::run_scenarios`",
                 header.model
             );
             let reason = self.left_out(&header.model).unwrap_or(unknown);

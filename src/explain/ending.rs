@@ -67,9 +67,10 @@ impl RenderedTrace {
             Ending::Breaks { step, invariant, .. } => {
                 format!("{invariant} is violated after {}", steps(self.number_of(*step)))
             }
-            Ending::RanToEnd => match &self.undecided {
-                Some(run) => format!("{} is undecided after {}", run.invariant, steps(all)),
-                None => format!("{}, without a violation", steps(all)),
+            Ending::RanToEnd => match (&self.undecided, &self.goal) {
+                (Some(run), _) => format!("{} is undecided after {}", run.invariant, steps(all)),
+                (None, Some(goal)) => format!("the goal `{goal}` is reached after {}", steps(all)),
+                (None, None) => format!("{}, without a violation", steps(all)),
             },
             Ending::Stalls { invariant, .. } => {
                 format!("{invariant} is not reached after faults stop, in a run of {}", steps(all))

@@ -57,6 +57,9 @@ pub struct RenderedTrace {
     /// Set if the check has given up at the last step.
     #[serde(skip)]
     pub(crate) undecided: Option<Undecided>,
+    /// The goal that the last step reaches, if the trace was made to show that.
+    #[serde(skip)]
+    pub(crate) goal: Option<String>,
 }
 
 /// One step of a [`RenderedTrace`].
@@ -294,6 +297,7 @@ impl RenderedTrace {
             runs_programs: scenario.runtime_kind().is_programs(),
             initial_views: Vec::new(),
             undecided: None,
+            goal: None,
         }
     }
 

@@ -54,6 +54,13 @@ impl RenderedTrace {
     }
 }
 
+/// Writes [`to_text`](RenderedTrace::to_text).
+impl std::fmt::Display for RenderedTrace {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(&self.to_text())
+    }
+}
+
 struct Page<'a> {
     trace: &'a RenderedTrace,
     /// The column of each node's line, or `None` if the node is not drawn.

@@ -243,8 +243,8 @@ impl<P: Saved> Checked<P> {
         Some(file.render(scenario))
     }
 
-    /// Returns a trace that reaches the goal called `goal`. Print it with
-    /// [`to_text`](RenderedTrace::to_text).
+    /// Returns a trace that reaches the goal called `goal`. It prints as a diagram:
+    /// `println!("{}", checked.trace_to("elected").unwrap())`.
     ///
     /// This searches again, and gives a shortest trace. For a goal that is beyond that search, it
     /// simulates and shrinks. Returns `None` if neither reaches the goal.

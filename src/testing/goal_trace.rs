@@ -43,7 +43,8 @@ pub(super) fn trace_to_goal(
     let searched = reach(scenario, goal, &limits, observer).ok().map(|it| (scenario.nodes, it));
     let found = searched.or_else(|| simulate_to(&derived, goal, observer));
     let bare = without_monitors(scenario);
-    Ok(found.map(|(nodes, steps)| render(&bare.with_nodes(nodes), &steps, None)))
+    let rendered = found.map(|(nodes, steps)| render(&bare.with_nodes(nodes), &steps, None));
+    Ok(rendered.map(|trace| RenderedTrace { goal: Some(goal.to_string()), ..trace }))
 }
 
 /// Returns the nodes and the steps that remain of the first run that violates the invariant `goal`.

@@ -131,7 +131,7 @@ fn duplicates(runner: &mut Runner<'_>) {
         if needed == 1 { "a message is".into() } else { pluralize(needed, "message") + " are" };
     let message = format!("`{}` is violated if {times} duplicated", found.file.invariant);
     let advice = format!(
-        "a retry is a duplicate too; to check that, set `duplicates: {needed}` in the faults"
+        "a retry may be a duplicate too; to check that, set `duplicates: {needed}` in the faults"
     );
     runner.warn(Warning::new(WarningKind::Duplicates, message, advice).with_trace(found));
 }

@@ -148,6 +148,7 @@ fn all_invariants_reports_violations_in_different_states() {
 fn a_pass_has_the_trace_to_a_goal() {
     let checked = diamond().goal(Goal::node("four", "It is 4.", |node| node.state == 4)).check();
     checked.assert_holds();
-    assert_eq!(checked.trace_to("four").unwrap().steps.len(), 2);
+    let trace = checked.trace_to("four").unwrap().to_string();
+    assert!(trace.contains("the goal `four` is reached after 2 steps"), "{trace}");
     assert!(fails(|| _ = checked.trace_to("fuor")));
 }
