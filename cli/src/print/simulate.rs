@@ -59,6 +59,8 @@ pub(crate) fn print(
         }
         _ => printer.reasons(page),
     }
+    // These say that the runs were not the requested ones, so they precede any claim.
+    context.warnings.iter().for_each(|warning| page.row("warning", warning));
     print_suggestions(page, context.suggestions);
     super::undecided_runs(page, context.facts);
     if let Some(failure) = &report.failure {
@@ -83,7 +85,6 @@ pub(crate) fn print(
         page.row("known bug", &marks(report));
     }
 
-    context.warnings.iter().for_each(|warning| page.row("warning", warning));
     printer.notes(page);
     if !context.unserved.is_empty() {
         page.unwrapped_row("such a run", context.unserved);

@@ -17,7 +17,7 @@ use crate::scenario::bounds::Assumption;
 use crate::scenario::facts::{Facts, Note};
 use crate::scenario::summary::{Claim, Searched};
 use crate::scenario::verdict::Verdict;
-use crate::util::columns::{folded, width};
+use crate::util::columns::width;
 
 /// The width of a cause, which fits in two lines of a row.
 const CAUSE_WIDTH: usize = 150;
@@ -77,7 +77,7 @@ impl<'a> Printer<'a> {
         }
     }
 
-    /// Returns the cause of a result that is no pass, in at most two lines, and its other reasons.
+    /// Returns the cause of a result that is no pass, which is meant for two lines, and its other reasons.
     pub(crate) fn cause(&self) -> (String, String) {
         let cause = &self.facts.summary.cause;
         let reasons = match self.verdict {
@@ -89,12 +89,13 @@ impl<'a> Printer<'a> {
             Verdict::Vacuous { .. } => cause,
         };
 
-        match reasons.strip_prefix(cause.as_str()) {
-            Some(_) if width(reasons) <= CAUSE_WIDTH => (reasons.clone(), String::new()),
-            Some(rest) if width(cause) <= CAUSE_WIDTH => {
-                (cause.clone(), rest.trim_start_matches([';', ' ']).to_string())
-            }
-            Some(_) | None => (folded(cause, CAUSE_WIDTH), reasons.clone()),
+        if reasons.starts_with(cause.as_str()) {
+            let (first, rest) = split_after_clauses(reasons);
+            return (first.to_string(), rest.to_string());
+        }
+        match split_after_clauses(cause) {
+            (first, "") => (first.to_string(), reasons.clone()),
+            (first, rest) => (first.to_string(), format!("{rest}; {reasons}")),
         }
     }
 
@@ -199,11 +200,8 @@ impl<'a> Printer<'a> {
     pub fn visible_notes(&self) -> Vec<&'a Note> {
         let is_visible = |note: &&Note| match note {
             _ if self.details => true,
-            Note::Detail(_)
-            | Note::DeterminismUnchecked
-            | Note::ShortenedRuns { .. }
-            | Note::SlowerRecovery => false,
-            Note::Advice(_) | Note::WholeStates => !self.is_pass,
+            Note::Detail(_) | Note::DeterminismUnchecked | Note::SlowerRecovery => false,
+            Note::Advice(_) | Note::ShortenedRuns { .. } | Note::WholeStates => !self.is_pass,
             // Otherwise another note says which goals no engine has reached.
             Note::UnsampledGoals(_) => self.is_pass || self.lacks_only_proof(),
             // What never happened is irrelevant next to a counterexample.
@@ -223,6 +221,20 @@ impl<'a> Printer<'a> {
             }
         }
         all
+    }
+}
+
+/// Splits a long text after the last clause that fits in two lines, or else after its first.
+fn split_after_clauses(text: &str) -> (&str, &str) {
+    if width(text) <= CAUSE_WIDTH {
+        return (text, "");
+    }
+    let ends = [text.match_indices("; "), text.match_indices(". ")].into_iter().flatten();
+    let (fitting, later): (Vec<usize>, Vec<usize>) =
+        ends.map(|(end, _)| end).partition(|end| width(&text[..*end]) <= CAUSE_WIDTH);
+    match fitting.into_iter().max().or(later.into_iter().min()) {
+        Some(end) => (&text[..end], &text[end + 2..]),
+        None => (text, ""),
     }
 }
 

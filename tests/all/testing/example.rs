@@ -107,7 +107,7 @@ fn a_failing_test_explains_the_violation_and_saves_it() {
     let lines =
         text.lines().skip_while(|line| !line.contains("tests/all/testing/example.rs:")).skip(1);
     pin_lines(&Vec::from_iter(lines.take_while(|line| !line.starts_with("open it:"))));
-    pin(line_with(&text, "primary-backup: "));
+    pin(line_with(&text, "  bounds  "));
 
     testing::assert_reproduces(folder.path(), &[scenario(true)]);
     let committed =
