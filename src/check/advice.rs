@@ -30,8 +30,9 @@ impl CheckState {
         }
 
         if !facts.undecided_runs.is_empty() {
-            let advice = "a time limit decides whether such a run recovers: try \
-                          Invariant::converges, or a progress goal (SimulationConfig::progress)";
+            let advice = "this run might still recover later, so it is no violation. To make it one, \
+                          give recovery a deadline with Invariant::converges or a progress goal \
+                          (SimulationConfig::progress)";
             facts.notes.push(Note::Advice(advice.to_string()));
         }
     }
@@ -90,7 +91,7 @@ impl CheckState {
             "to let the search end, use smaller constants, a state constraint or a state key \
              (Transitions::state_key)"
         } else {
-            "bounds on timeouts and faults did not let a short search end and reach the goals: \
+            "with fewer timeouts and faults, the search was still too large, or missed a goal: \
              split the scenario into several, each with fewer nodes, requests or kinds of fault"
         };
         facts.notes.push(Note::Advice(format!("{advice}, or {alternative}")));

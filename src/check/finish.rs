@@ -117,7 +117,7 @@ impl EngineReport {
         }
         report.add_known(&self.known, request);
         if !report.verdict.holds() && report.evidence.violation.is_none() {
-            report.facts.summary.cause = report.cause();
+            report.add_cause();
         }
         report
     }
@@ -239,7 +239,7 @@ impl CheckReport {
         self.facts.notes.extend(notes.into_iter().map(Note::Other));
         self.facts.properties.retain(|(name, _)| !has_failed(name));
         for claim in &mut self.facts.summary.claims {
-            claim.has_known_violation = has_failed(claim.name);
+            claim.has_known_violation = !violations.is_empty();
         }
         self.known = violations.into_iter().next();
     }

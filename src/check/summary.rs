@@ -1,6 +1,7 @@
 //! Derives the [`Summary`] of a result: the claim about each property, and the size of the work.
 
 use crate::check::report::CheckSize;
+use crate::check::sampling::Sampling;
 use crate::check::state::CheckState;
 use crate::explore::Exploration;
 use crate::explore::proof::Proof;
@@ -35,6 +36,10 @@ impl Summary {
             claims.push(Claim { name: NO_PANIC, searched, ..Claim::default() });
         }
 
+        if let (Some(goal), None) = (&scenario.simulation.progress, only) {
+            claims.push(Claim { name: goal.name, is_progress_goal: true, ..Claim::default() });
+        }
+
         Summary {
             claims,
             searched: Some(describe_search(scenario, explored)),
@@ -66,11 +71,13 @@ impl Summary {
             claims.push(claim(NO_PANIC));
         }
 
-        let mut size = CheckSize::default();
-        size.add_runs(simulated);
+        let mut runs = quantity(simulated.runs, "run");
+        if let added @ 1.. = simulated.paced.runs + simulated.tail.runs {
+            runs += &format!(" and {}", quantity(added, "paced or tail run"));
+        }
         Summary {
             claims,
-            simulated: Some(describe_runs(scenario, size, simulated.tally.occurred())),
+            simulated: Some(describe_runs(scenario, &runs, simulated.tally.occurred())),
             caveats: assumptions(scenario, CheckedBy::Simulation),
             ..Summary::default()
         }
@@ -86,13 +93,16 @@ impl CheckState {
         }
 
         let simulated = self.sampling.as_ref().filter(|sampling| sampling.covered().runs > 0);
+        let describe = |sampling: &Sampling| {
+            let CheckSize { runs, paced_runs, tail_runs, .. } = sampling.covered();
+            let runs = quantity(runs + paced_runs + tail_runs, "run");
+            describe_runs(&self.scenario, &runs, sampling.faults())
+        };
         let growth = self.growth().into_iter().next().filter(|_| self.main.is_too_large());
         Summary {
             claims,
-            cause: growth
-                .map(|it| format!("no search has ended, because {it}"))
-                .unwrap_or_default(),
-            simulated: simulated.map(|it| describe_runs(&self.scenario, it.covered(), it.faults())),
+            cause: growth.map(|it| format!("no search has ended, because {it}")),
+            simulated: simulated.map(describe),
             caveats: assumptions(&self.scenario, CheckedBy::Exploration),
             ..Summary::default()
         }
@@ -150,6 +160,11 @@ fn searched_claim(
 ) -> Claim {
     let mut claim = Claim { name: invariant.name, ..Claim::default() };
     claim.is_safety_only = is_safety_only(scenario, invariant, CheckedBy::Exploration);
+    let is_reached = |name: &'static str| {
+        let mut goals = searches.iter().flat_map(|(_, explored)| &explored.goals);
+        goals.any(|(goal, depth)| *goal == name && depth.is_some())
+    };
+    claim.misses_goal = !scenario.goals.iter().all(|goal| is_reached(goal.name));
     let converges = invariant.convergence_rules().is_some();
 
     for (copy, explored) in searches {
@@ -179,7 +194,11 @@ fn own_properties(scenario: &AnyScenario) -> impl Iterator<Item = &'static str> 
 }
 
 fn assumptions(scenario: &AnyScenario, by: CheckedBy) -> Vec<Note> {
-    [caveats(scenario, by), scenario_notes(scenario)].concat()
+    let mut notes = [caveats(scenario, by), scenario_notes(scenario)].concat();
+    if !scenario.input_guards.is_empty() {
+        notes.push(Note::assumed("inputs obey the input guard"));
+    }
+    notes
 }
 
 fn describe_search(scenario: &AnyScenario, explored: &Exploration) -> String {
@@ -202,8 +221,7 @@ fn describe_search(scenario: &AnyScenario, explored: &Exploration) -> String {
     format!("{states}, {transitions}, depth {}{reduced}: {end}", explored.depth())
 }
 
-fn describe_runs(scenario: &AnyScenario, size: CheckSize, faults: FaultKinds) -> String {
-    let runs = quantity(size.runs + size.paced_runs + size.tail_runs, "run");
+fn describe_runs(scenario: &AnyScenario, runs: &str, faults: FaultKinds) -> String {
     let inputs = if scenario.has_random_inputs() {
         "; they had random inputs, about which nothing is proved"
     } else if scenario.lacks_scripts() {

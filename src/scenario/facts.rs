@@ -439,7 +439,7 @@ impl fmt::Display for Note {
             }
             Note::FewRuns { runs, minimum } => write!(
                 f,
-                "the simulation made only {runs} of its minimum of {}",
+                "the simulation made only {runs} of its minimum of {}; paced and tail runs may not count",
                 pluralize(minimum, "run")
             ),
             Note::RuledOut { goals, invariants, raise } => {

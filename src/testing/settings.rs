@@ -56,11 +56,15 @@ pub(super) fn run_request(
     let mut report = run(scenario, timer_type, request, observer)
         .map_err(|error| TestError::of_check(&scenario.name, error))?;
 
+    let is_out_of_time = matches!(observer.limits.reached(), Some(LimitReached::Time(_)));
+    if is_out_of_time && !report.passes() {
+        report.facts.summary.help.push("the option `time` allows more time".to_string());
+    }
+
     if let Some(found) = report.counterexamples.first()
         && matches!(found.file.found_by, FoundBy::Simulate { .. })
         && request.shrinking.is_some()
     {
-        let is_out_of_time = matches!(observer.limits.reached(), Some(LimitReached::Time(_)));
         let stop = match EarlyStop::of(&found.shrinking.stages) {
             _ if observer.shrink_timed_out || is_out_of_time => Some("reached its time limit"),
             Some(EarlyStop::OutOfBudget) => Some("ran out of budget"),

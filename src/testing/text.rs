@@ -82,7 +82,7 @@ impl ResultText<'_> {
     #[inline]
     fn print_failure(&self, page: &mut Page) {
         let printer = self.printer();
-        let (cause, others) = printer.cause();
+        let (cause, _) = printer.cause();
         if self.report.counterexamples.is_empty() {
             page.line(&format!("{}: {cause}", printer.result()));
         }
@@ -90,7 +90,7 @@ impl ResultText<'_> {
         self.print_open_runs(page);
 
         page.row("scenario", &self.scenario.name);
-        page.row("also", &others);
+        printer.after_cause(page);
         printer.properties(page);
         if self.report.counterexamples.is_empty() || self.details {
             printer.work(page);

@@ -63,6 +63,7 @@ pub(super) fn save_and_format(
     let CampaignRequest { model, request, flags, .. } = asked;
     if let Verdict::Inconclusive { why, .. } = &mut report.verdict {
         why.push_str(watcher.remedy());
+        facts.set_remedy(watcher.remedy().to_string());
     }
     // The bounds of programs qualify a pass, and would bury any other result.
     if session.runs_programs() && !report.verdict.holds() && !session.details {

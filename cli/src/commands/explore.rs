@@ -312,13 +312,16 @@ pub(super) fn with_remedy(mut report: ExploreReport, remedy: &str, json: bool) -
         (Omission::Stopped(_), Some(stop)) => stop.to_string(),
         _ => omission.to_string(),
     };
-    *why = Vec::from_iter(facts.omitted.iter().map(describe)).join("; ");
-    *why += match facts.stop {
+    let mut advice = match facts.stop {
         Some(StopReason::StateLimit(2..)) if !json => " (a search may overshoot slightly)",
         Some(StopReason::MemoryLimit(_)) => MORE_MEMORY,
         _ => remedy,
-    };
-    why.extend(facts.growth_hint.iter().map(|hint| format!("; {hint}")));
+    }
+    .to_string();
+    advice.extend(facts.growth_hint.iter().map(|hint| format!("; {hint}")));
+
+    *why = Vec::from_iter(facts.omitted.iter().map(describe)).join("; ") + &advice;
+    report.searched.facts.set_remedy(advice);
     report
 }
 

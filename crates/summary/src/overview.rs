@@ -8,7 +8,7 @@ use splitbrain::internal::columns;
 use splitbrain::report::{Assumption, Note, SystemReport};
 
 use crate::usual::UsualBounds;
-use crate::{Page, Tone, count, quantity};
+use crate::{Page, Tone, quantity};
 
 /// The most checks whose passes are short enough to print whole.
 const MAX_WHOLE: usize = 3;
@@ -39,7 +39,7 @@ impl Summary {
             ModelReport::Simulated((report, paced, facts)) => {
                 let added = match paced.runs + facts.tail.runs {
                     0 => String::new(),
-                    runs => format!(", and {} of other kinds", count(runs)),
+                    runs => format!(", and {}", quantity(runs, "paced or tail run")),
                 };
                 let size =
                     format!("{}{added} (seed {})", quantity(report.runs, "run"), report.seed);
@@ -48,13 +48,16 @@ impl Summary {
             _ => return None,
         };
 
-        let notes = Printer::new(verdict, facts, false).visible_notes();
+        let printer = Printer::new(verdict, facts, false);
+        let sampled = |name| Note::Other(format!("`{name}` is only sampled"));
+        let mut notes = Vec::from_iter(printer.sampled_by_search().into_iter().map(sampled));
+        notes.extend(printer.visible_notes().into_iter().cloned());
         verdict.holds().then(|| Summary {
             system: system.clone(),
             simulated: matches!(report, ModelReport::Simulated(_)),
             bounds: facts.bounds.clone(),
             size,
-            notes: notes.into_iter().cloned().collect(),
+            notes,
             warnings: Vec::new(),
         })
     }

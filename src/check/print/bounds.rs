@@ -80,12 +80,15 @@ pub fn abbreviate_bounds(bounds: &[Assumption]) -> Vec<BriefBound> {
 }
 
 fn abbreviate_timer(name: &str, bound: &TimerBound, turns: &[String]) -> Option<String> {
+    // A name such as `repeats` does not say that it stands for timers.
+    let noun = if name.contains("time") { "" } else { " timeouts" };
     Some(match (bound, turns) {
-        (TimerBound::Times(0), _) => format!("no `{name}` timeouts"),
-        (TimerBound::Times(max), _) => format!("`{name}` timeouts ≤ {max}"),
+        (TimerBound::Times(0), _) => format!("no `{name}`{noun}"),
+        (TimerBound::Times(max), _) => format!("`{name}`{noun} ≤ {max}"),
         (_, []) => return None,
+        (_, [node]) if noun.is_empty() => format!("`{name}` once, at {node}"),
         (_, [node]) => format!("one `{name}` timeout at {node}"),
-        (_, _) => format!("`{name}` timeouts at {}", turns.join(", then ")),
+        (_, _) => format!("`{name}`{noun} at {}", turns.join(", then ")),
     })
 }
 

@@ -2,7 +2,7 @@
 
 use crate::check::print::Page;
 use crate::scenario::summary::{Claim, Sampled, Searched};
-use crate::util::words::{count, quantity};
+use crate::util::words::quantity;
 
 const PARTLY_PROVED: &str = "partly proved";
 
@@ -44,19 +44,29 @@ fn extent(claim: &Claim) -> (&'static str, String) {
             );
         }
         Searched::UpToDepth(depth) => {
-            proved.insert(0, format!("of up to {}", quantity(depth.into(), "step")));
+            // Narrower bounds reach every goal.
+            let is_shallow = claim.misses_goal && claim.narrower.is_none();
+            let remark = if is_shallow { ", which do not reach every goal" } else { "" };
+            proved.insert(0, format!("of up to {}{remark}", quantity(depth.into(), "step")));
+        }
+        Searched::Nothing if claim.is_progress_goal => {
+            return ("not checked", "because only a simulation checks a progress goal".to_string());
         }
         Searched::Nothing => {}
     }
 
     let runs = match claim.sampled {
         Sampled::NoRun => None,
-        Sampled::Runs(runs) => Some(format!("{} of the simulated runs", count(runs))),
-        Sampled::AllRuns => Some("the simulated runs".to_string()),
+        Sampled::Runs(runs) => {
+            Some(format!("the {} that checked it", quantity(runs, "simulated run")))
+        }
+        Sampled::AllRuns => Some("all simulated runs".to_string()),
     };
     match (proved.join(", and runs "), runs) {
         (proved, None) if proved.is_empty() => ("not checked", "by any engine".to_string()),
-        (proved, Some(runs)) if proved.is_empty() => ("sampled", format!("only in {runs}")),
+        (proved, Some(runs)) if proved.is_empty() => {
+            ("sampled", format!("in {runs}, but without a proof"))
+        }
         (proved, None) => (PARTLY_PROVED, format!("for runs {proved}; others are not checked")),
         (proved, Some(_)) => (PARTLY_PROVED, format!("for runs {proved}; others are only sampled")),
     }

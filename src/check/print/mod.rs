@@ -15,8 +15,8 @@ use crate::check::Engine;
 use crate::report::SystemReport;
 use crate::scenario::bounds::Assumption;
 use crate::scenario::facts::{Facts, Note};
-use crate::scenario::summary::{Claim, Searched};
-use crate::scenario::verdict::Verdict;
+use crate::scenario::summary::{Claim, Searched, Summary};
+use crate::scenario::verdict::{Omission, Verdict};
 use crate::util::columns::width;
 
 /// The width of a cause, which fits in two lines of a row.
@@ -77,26 +77,51 @@ impl<'a> Printer<'a> {
         }
     }
 
-    /// Returns the cause of a result that is no pass, which is meant for two lines, and its other reasons.
-    pub(crate) fn cause(&self) -> (String, String) {
-        let cause = &self.facts.summary.cause;
-        let reasons = match self.verdict {
-            Verdict::Holds { .. } => return (String::new(), String::new()),
-            Verdict::Violated { invariant, reason } => {
-                return (format!("{invariant}: {reason}"), String::new());
-            }
-            Verdict::Inconclusive { why, .. } => why,
-            Verdict::Vacuous { .. } => cause,
-        };
+    /// Returns the reasons for a result that is no pass, beginning with its cause.
+    fn all_reasons(&self) -> Vec<String> {
+        let Summary { cause, omitted, remedy, .. } = &self.facts.summary;
+        if let Verdict::Violated { invariant, reason } = self.verdict {
+            return vec![format!("{invariant}: {reason}")];
+        }
 
-        if reasons.starts_with(cause.as_str()) {
-            let (first, rest) = split_after_clauses(reasons);
-            return (first.to_string(), rest.to_string());
+        // The advice in an omission names functions, and the remedy of a command replaces it.
+        let describe = |omission: &Omission| match (omission, &self.facts.stop) {
+            (Omission::Stopped(_), Some(stop)) if remedy.is_some() => stop.to_string(),
+            _ => omission.to_string(),
+        };
+        let mut reasons = Vec::from_iter(cause.iter().cloned().chain(omitted.iter().map(describe)));
+        if let (Some(last), Some(remedy)) = (reasons.last_mut(), remedy) {
+            last.push_str(remedy);
         }
-        match split_after_clauses(cause) {
-            (first, "") => (first.to_string(), reasons.clone()),
-            (first, rest) => (first.to_string(), format!("{rest}; {reasons}")),
+        reasons
+    }
+
+    /// Returns the cause, which is meant for two lines, and the advice that does not fit there.
+    pub(crate) fn cause(&self) -> (String, String) {
+        let first = self.all_reasons().into_iter().next().unwrap_or_default();
+        if self.is_violated() {
+            return (first, String::new());
         }
+        let (cause, advice) = split_after_clauses(&first);
+        (cause.to_string(), advice.to_string())
+    }
+
+    /// Prints the advice on the cause, and the other reasons.
+    pub(crate) fn after_cause(&self, page: &mut Page) {
+        page.row("help", &self.cause().1);
+        if !self.is_violated() {
+            self.facts.summary.help.iter().for_each(|help| page.row("help", help));
+        }
+        self.all_reasons().iter().skip(1).for_each(|reason| page.row("also", reason));
+    }
+
+    /// Returns the properties that a search has only sampled, although it holds.
+    pub fn sampled_by_search(&self) -> Vec<&'static str> {
+        let claims = self.facts.summary.claims.iter();
+        claims
+            .filter(|claim| claim.searched == Searched::OneSchedule)
+            .map(|claim| claim.name)
+            .collect()
     }
 
     /// Prints the headline of a model's scenario.
@@ -124,9 +149,8 @@ impl<'a> Printer<'a> {
 
     /// Prints the cause as a row, and then the other reasons.
     pub fn reasons(&self, page: &mut Page) {
-        let (cause, others) = self.cause();
-        page.row(if self.is_violated() { "violated" } else { "why" }, &cause);
-        page.row("also", &others);
+        page.row(if self.is_violated() { "violated" } else { "why" }, &self.cause().0);
+        self.after_cause(page);
     }
 
     /// Prints a row for each property, unless the result is too far from a pass to claim anything.
@@ -146,11 +170,9 @@ impl<'a> Printer<'a> {
     /// Prints the bounds. Those of a pass are abbreviated.
     pub fn bounds(&self, page: &mut Page) {
         page.list("bounds", &self.bounds_in_words(), " · ");
-        if self.is_violated() && !self.details {
-            return;
-        }
 
-        if self.details || !self.is_pass {
+        // Wider bounds help only to reach a goal.
+        if self.details || matches!(self.verdict, Verdict::Vacuous { .. }) {
             let mut hit = describe_bounds(&self.facts.bounds_hit);
             if let Some(first) = hit.first_mut() {
                 first.insert_str(0, "relax these to explore more: ");
