@@ -251,24 +251,12 @@ impl BoundSpace {
         let mut added = Vec::new();
         for (index, (kind, count)) in self.kinds.iter().zip(counts).enumerate() {
             let Kind::Timers(driver) = kind else { continue };
-            let name = self.timer_rule(driver, *count).name;
-            let times = format!("splitbrain::settings::TimerBound::Times({count})");
-            let call = match (driver, self.timer_name) {
-                (Driver::Timer(variant), Some(timer)) => {
-                    let mut pattern = format!("{timer}::{variant} {{ .. }}");
-                    if scenario.has_connections() {
-                        pattern =
-                            format!("splitbrain::connections::ConnectionTimer::Own({pattern})");
-                    }
-                    format!(".timer({name:?}, |timer| matches!(timer, {pattern}), {times})")
-                }
-                (Driver::Forgeries, _) => format!(".max_forgeries({count})"),
-                _ => format!(".timer({name:?}, |_| true, {times})"),
-            };
             if cut.contains(&self.rule(index)) {
+                let call = self.timer_call(driver, *count);
                 added.push((scenario.assumption(self.rule(index)), call));
             }
         }
+
         let AnyScenario { faults, depth, .. } = scenario;
         if faults != self.scenario.faults {
             let call = format!(".faults(splitbrain::{faults:?})");
@@ -278,5 +266,23 @@ impl BoundSpace {
             added.push((scenario.assumption(Bound::Depth), format!(".depth({max})")));
         }
         added
+    }
+
+    /// Returns the builder call that lets the timers of `driver` fire `count` times.
+    fn timer_call(&self, driver: &Driver, count: u16) -> String {
+        let name = self.timer_rule(driver, count).name;
+        let times = format!("splitbrain::settings::TimerBound::Times({count})");
+
+        match (driver, self.timer_name) {
+            (Driver::Timer(variant), Some(timer)) => {
+                let mut pattern = format!("{timer}::{variant} {{ .. }}");
+                if self.scenario.has_connections() {
+                    pattern = format!("splitbrain::connections::ConnectionTimer::Own({pattern})");
+                }
+                format!(".timer({name:?}, |timer| matches!(timer, {pattern}), {times})")
+            }
+            (Driver::Forgeries, _) => format!(".max_forgeries({count})"),
+            _ => format!(".timer({name:?}, |_| true, {times})"),
+        }
     }
 }

@@ -81,6 +81,8 @@ impl Check {
                 }
             }
             Job::StopSearch => self.state.main.stop(),
+
+            // These follow the searches of the scenario itself.
             Job::ChooseBounds => self.choose_bounds(observer),
             Job::SearchWider { work } => {
                 if self.state.sampling.is_some() {
@@ -93,7 +95,9 @@ impl Check {
                     search.renew(self.state.schedule.budget.work);
                 }
             }
+
             Job::Simulate(runs) => self.simulate(runs, observer)?,
+
             Job::EndRequiredWorkIfSlow if !self.state.costs().has_slow_machines() => {}
             Job::EndRequiredWork | Job::EndRequiredWorkIfSlow => {
                 self.state.is_required_work_done = true;

@@ -74,16 +74,17 @@ fn describe_change(
     scenario: &AnyScenario,
     replay: &Replay,
 ) -> Option<String> {
+    let is_as_recorded = match replay {
+        Replay::Breaks { steps, violation } => file.is_as_recorded(*steps, violation),
+        Replay::RanToEnd => file.breaks_nothing() || file.undecided_trace(scenario).is_some(),
+        Replay::WentAnotherWay(_) => false,
+    };
+    if is_as_recorded {
+        return None;
+    }
+
     let if_fixed = "If the bug is fixed, use `assert_fixed`.";
     Some(match replay {
-        Replay::RanToEnd if file.is_undecided() => match file.undecided_trace(scenario) {
-            Some(_) => return None,
-            None => format!("`{}` is no longer undecided\n{if_fixed}", file.invariant),
-        },
-        Replay::Breaks { steps, violation } if file.is_as_recorded(*steps, violation) => {
-            return None;
-        }
-        Replay::RanToEnd if file.breaks_nothing() => return None,
         Replay::Breaks { steps, violation } => format!(
             "violates `{}` after step {}: {}\nrecorded: after step {}: {}",
             violation.invariant,
@@ -92,11 +93,16 @@ fn describe_change(
             file.steps_taken(),
             file.describe(scenario),
         ),
+
+        Replay::RanToEnd if file.is_undecided() => {
+            format!("`{}` is no longer undecided\n{if_fixed}", file.invariant)
+        }
         Replay::RanToEnd if file.run.is_some() => format!(
             "the run now reaches `{}`, perhaps because its random choices have changed\n{if_fixed}",
             file.invariant
         ),
         Replay::RanToEnd => format!("`{}` is no longer violated\n{if_fixed}", file.invariant),
+
         Replay::WentAnotherWay(divergence) if file.run.is_some() => {
             format!("the run ends differently: {}", divergence.why)
         }
