@@ -150,7 +150,7 @@ fn a_search_without_the_generated_requests_is_not_the_whole_scenario() {
     let out = splitbrain(&found).1;
     let replay = super::suggested(&out, "splitbrain", "replay")[0];
     let out = splitbrain(&format!("{replay} --without-bug --runs 10")).1;
-    assert!(unwrapped(&out).contains("within the scenario with no inputs"), "{out}");
+    assert!(unwrapped(&out).contains("no search sends generated requests"), "{out}");
 }
 
 #[test]
