@@ -1,27 +1,37 @@
+// The first page of the playground. It uses the modules and styles of the `play` page.
 
-// The first page of the playground. It uses the functions and styles of the `play` page.
-
-/* global view:writable, $, esc, face, customFields, actor, placeNodes, engine */
-/* exported showGallery */
+import { actor, placeNodes } from 'page/arena.js';
+import { $, esc } from 'page/dom.js';
+import { face } from 'page/faces.js';
+import { page } from 'page/state.js';
 
 // `licences` returns their texts, and `problem` says why the address could not be opened, if it could not.
-async function showGallery({ version, featured, files }, problem, licences) {
-  const link = (query, text, hash = '') => `<a href="?${esc(new URLSearchParams(query))}${hash}">${text}</a>`;
-  const ask = async (path, query) => (await engine(path, { body: JSON.stringify(query) })).json();
+export async function showGallery({ version, featured, files }, problem, licences) {
+  const link = (query, text, hash = '') =>
+    `<a href="?${esc(new URLSearchParams(query))}${hash}">${text}</a>`;
+  const ask = async (path, query) =>
+    (await window.engine(path, { body: JSON.stringify(query) })).json();
 
   // Draws the nodes at the end of a counterexample.
   async function tile([title, model, bug, harm]) {
-    const file = `${model}-${bug}`, { recorded } = await ask('/window', { way: '', address: { file } });
-    view = await ask('/window', { way: recorded.join('.'), address: { file } });
-    const places = placeNodes(280, 250, view.nodes.map(() => false));
+    const file = `${model}-${bug}`,
+      { recorded } = await ask('/window', { way: '', address: { file } });
+    const view = (page.view = await ask('/window', { way: recorded.join('.'), address: { file } }));
+    const places = {
+      ...placeNodes(
+        250,
+        240,
+        view.nodes.map(() => false),
+      ),
+      size: 80,
+    };
     const nodes = view.nodes.map((name, i) => {
-      const k = view.steps.findLastIndex(it => it.node === i), node = face(view.steps[k]?.card ?? view.cards[i], view.state_views[k < 0 ? i : view.nodes.length + k]);
-      // A node without a role shows its first field, if that is short.
-      const field = customFields(node)?.[0]?.join(' ') ?? '', role = node.role || (!node.epoch && field.length < 16 ? field : '');
-      return actor(i, name, { ...node, role }, { ...places, size: 84 }, { tag: 'span' });
+      const node = face(view.steps.findLast(it => it.node === i)?.after ?? view.initial[i]);
+      return actor(i, name, node, places, { tag: 'span' });
     });
     return `<article><h3>${esc(title)}</h3><a class="picture" href="?file=${file}#end" aria-label="${esc(harm)}">${nodes.join('')}</a>
-      <p>${esc(harm)}</p><div class="links">${link({ model }, 'Play')}${link({ file }, 'See it fail', '#end')}</div></article>`;
+      <p>${esc(harm)}</p><div class="links">${link({ model }, 'Play')}${link({ file }, 'See it fail', '#end')}</div>
+      <p>Or break it yourself, ${link({ model, bug }, `with the bug ${esc(bug)}`)}.</p></article>`;
   }
   function modelTile({ name: model, about, bugs }) {
     const items = bugs.map(([bug, about]) => {
@@ -32,10 +42,13 @@ async function showGallery({ version, featured, files }, problem, licences) {
       ${bugs.length ? `<details><summary>Known bugs (${bugs.length})</summary><ul>${items.join('')}</ul></details>` : ''}</article>`;
   }
 
-  const models = await ask('/catalog', {}), tiles = [];
+  const models = await ask('/catalog', {}),
+    tiles = [];
   for (const property of featured) tiles.push(await tile(property));
   const ofBugs = new Set(models.flatMap(({ name, bugs }) => bugs.map(([bug]) => `${name}-${bug}`)));
-  const others = Object.keys(files).filter(file => !ofBugs.has(file)).map(file => `<li>${link({ file }, esc(file), '#end')}</li>`);
+  const others = Object.keys(files)
+    .filter(file => !ofBugs.has(file))
+    .map(file => `<li>${link({ file }, esc(file), '#end')}</li>`);
 
   document.title = 'splitbrain playground';
   document.body.className = 'gallery';
@@ -46,6 +59,13 @@ async function showGallery({ version, featured, files }, problem, licences) {
     <div class="tiles featured">${tiles.join('')}</div>
     <h2>${tiles.length ? 'All protocols' : 'Protocols'}</h2><div class="tiles">${models.map(modelTile).join('')}</div>
     ${others.length ? `<h2>Counterexamples</h2><ul>${others.join('')}</ul>` : ''}
-    <footer><details id="licences"><summary>splitbrain ${esc(version)}, and the licences of this file</summary><pre></pre></details></footer><div id="note"></div>`;
-  $('licences').addEventListener('toggle', async () => { $('licences').lastChild.textContent = await licences(); }, { once: true });
+    <footer><details id="licences"><summary>splitbrain ${esc(version)}, and the licences of this file</summary><pre></pre></details></footer>`;
+  document.body.removeAttribute('aria-busy');
+  $('licences').addEventListener(
+    'toggle',
+    async () => {
+      $('licences').lastChild.textContent = await licences();
+    },
+    { once: true },
+  );
 }

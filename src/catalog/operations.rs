@@ -17,7 +17,7 @@ use crate::explain::bug_step::first_buggy_step;
 use crate::explain::{CompactDiagram, Timeline};
 use crate::explore::{ExploreOptions, Limits};
 use crate::observer::{NoObserver, Observer};
-use crate::play::Play;
+use crate::play::{KnownBug, Play};
 use crate::report::{
     CounterexampleReport, ExploreReport, FailureReport, ShrinkReport, SimulateReport,
 };
@@ -113,7 +113,7 @@ impl dyn AnyModel + '_ {
         let play = Play::new(&scenario, &[]).highlighting(self.highlights());
         let Some(bug) = &scenario.bug else { return Ok(play) };
         let correct = build_system(self, &scenario.name, None, &scenario.parameters)?;
-        Ok(play.beside(&correct).describing_bug(self.bug_description(bug)))
+        Ok(play.beside(&correct).describing_bug(self.known_bug(bug)))
     }
 
     /// Returns what `play` opens for `request`, whose scenario may be empty. It is then the one that
@@ -144,6 +144,11 @@ impl dyn AnyModel + '_ {
 
     fn bug_description(&self, bug: &str) -> Option<&'static str> {
         self.bug(bug).ok().map(|bug| bug.about)
+    }
+
+    fn known_bug(&self, bug: &str) -> Option<KnownBug> {
+        let bug = self.bug(bug).ok()?;
+        Some(KnownBug { description: bug.about, invariant: bug.invariant })
     }
 
     /// Returns the bug that a file names and the one that its protocol enables, if they differ.
@@ -205,11 +210,10 @@ impl dyn AnyModel + '_ {
             ))
             .into());
         }
-        let play = Play::new(&scenario, &file.steps).highlighting(self.highlights());
-        let play = play.with_continuation(file.unrecovered(&scenario));
+        let play = Play::of_file(&scenario, &file, text).highlighting(self.highlights());
         let Some(bug) = &file.bug else { return Ok(play) };
         let correct = without_bug(self, &file, file_name)?;
-        Ok(play.beside(&correct).describing_bug(self.bug_description(bug)))
+        Ok(play.beside(&correct).describing_bug(self.known_bug(bug)))
     }
 
     /// Like `play_file`, but the correct protocol takes the steps, as far as it can.
@@ -224,10 +228,9 @@ impl dyn AnyModel + '_ {
         let Some(bug) = &file.bug else {
             return Err(RequestError(format!("{file_name} has no bug to disable")).into());
         };
-        let steps = file.unrecovered(&buggy).map_or_else(|| file.steps.clone(), |run| run.steps);
-        let play = Play::new(&without_bug(self, &file, file_name)?, &steps);
-        let play = play.highlighting(self.highlights()).describing_bug(self.bug_description(bug));
-        Ok(play.beside(&buggy).departing_from(bug))
+        let correct = without_bug(self, &file, file_name)?;
+        let play = Play::of_file(&buggy, &file, text).without_bug(correct, bug);
+        Ok(play.highlighting(self.highlights()).describing_bug(self.known_bug(bug)))
     }
 
     /// Exports the states of a saved counterexample in the Informal Trace Format.

@@ -38,6 +38,12 @@ impl<P: Protocol> Counterexample<P> {
         self.with_recorded_lives(self.failure(scenario).for_replay(scenario))
     }
 
+    /// Returns the scenario that judges the steps.
+    fn judging<'s>(&self, scenario: &'s Scenario<P>) -> Cow<'s, Scenario<P>> {
+        let scenario = self.with_recorded_faults(scenario);
+        if self.breaks_nothing() { Cow::Owned(scenario.without_convergence()) } else { scenario }
+    }
+
     /// Gives sealed machines the entropy and the clocks that they had when the file was saved.
     fn with_recorded_lives<'s>(&self, mut scenario: Cow<'s, Scenario<P>>) -> Cow<'s, Scenario<P>> {
         if scenario.forgets_machines != self.recorded.is_migrated() {
@@ -57,7 +63,7 @@ impl<P: Protocol> Counterexample<P> {
             return self
                 .replay_run(run, &self.with_recorded_lives(Cow::Borrowed(scenario)).erased());
         }
-        let scenario = self.with_recorded_faults(scenario);
+        let scenario = self.judging(scenario);
         let scenario = &scenario.erased();
         if self.shows_no_failure(scenario) {
             return Replay::RanToEnd;
@@ -164,7 +170,7 @@ impl<P: Protocol> Counterexample<P> {
         }
         match &self.run {
             Some(run) => render_run(scenario, run, &self.invariant),
-            None => render(&self.with_recorded_faults(scenario), &self.steps, self.target()),
+            None => render(&self.judging(scenario), &self.steps, self.target()),
         }
     }
 
@@ -176,7 +182,7 @@ impl<P: Protocol> Counterexample<P> {
         if let Some(run) = &self.run {
             return CompactDiagram::of_run(&scenario.erased(), run, &self.invariant);
         }
-        let scenario = self.with_recorded_faults(scenario);
+        let scenario = self.judging(scenario);
         CompactDiagram::new(&scenario.erased(), &untyped_steps(&self.steps), self.target())
     }
 
@@ -189,7 +195,7 @@ impl<P: Protocol> Counterexample<P> {
         if let Some(run) = &self.run {
             return run_to_svg(&scenario.erased(), run, &self.invariant, highlights);
         }
-        let scenario = self.with_recorded_faults(scenario);
+        let scenario = self.judging(scenario);
         trace_to_svg(&scenario.erased(), &untyped_steps(&self.steps), self.target(), highlights)
     }
 

@@ -90,7 +90,7 @@ pub(crate) fn difference(
     })
 }
 
-/// Describes the effects of a step, one per line. The page recognises `emits` and `sends`.
+/// Describes the effects of a step, one per line: its changes, its events and its messages.
 fn lines(step: &RenderedStep) -> Vec<String> {
     let rendered = step.events.iter().map(|event| format!("emits {event}"));
     let sent = step.sends.iter().map(|sent| format!("sends {}", sent.message));

@@ -36,6 +36,14 @@ impl Choices {
     pub(super) fn described(text: String) -> Choices {
         if text.is_empty() { Choices::Hidden } else { Choices::Described(text) }
     }
+
+    /// Returns the choices in words or numbers, unless they are hidden.
+    pub(crate) fn text(&self) -> Option<&str> {
+        match self {
+            Choices::Hidden => None,
+            Choices::Described(text) | Choices::Numbered(text) => Some(text),
+        }
+    }
 }
 
 impl StepLabel {
@@ -73,14 +81,12 @@ impl StepLabel {
     }
 
     /// Returns the label of a step with this `subject`.
-    pub(super) fn around(&self, subject: &str) -> String {
+    pub(crate) fn around(&self, subject: &str) -> String {
         let words = [&self.verb, subject, &self.party].into_iter().filter(|word| !word.is_empty());
         let text = Vec::from_iter(words).join(" ");
-        match &self.choices {
-            Choices::Hidden => text,
-            Choices::Described(choices) | Choices::Numbered(choices) => {
-                format!("{text} (choosing {choices})")
-            }
+        match self.choices.text() {
+            None => text,
+            Some(choices) => format!("{text} (choosing {choices})"),
         }
     }
 }

@@ -71,6 +71,18 @@ impl Unrecovered {
         Some(Unrecovered { steps, trace_len, loop_start, violation, remarks, run })
     }
 
+    /// Returns a trace that ends with a violation, and has no continuation.
+    pub(crate) fn ending(trace: &[AnyStep], violation: Violation) -> Unrecovered {
+        Unrecovered {
+            steps: trace.to_vec(),
+            trace_len: trace.len(),
+            loop_start: None,
+            violation,
+            remarks: Vec::new(),
+            run: FailingRun::default(),
+        }
+    }
+
     fn of_lasso(trace: &[AnyStep], prefix: usize, violation: Violation) -> Unrecovered {
         let trace_len = trace.len();
         let remarks = if prefix == trace_len {
@@ -78,14 +90,7 @@ impl Unrecovered {
         } else {
             vec![(prefix, REPEATS.to_string()), (trace_len, loop_remark(prefix, trace))]
         };
-        Unrecovered {
-            steps: trace.to_vec(),
-            trace_len,
-            loop_start: Some(prefix),
-            violation,
-            remarks,
-            run: FailingRun::default(),
-        }
+        Unrecovered { loop_start: Some(prefix), remarks, ..Unrecovered::ending(trace, violation) }
     }
 }
 

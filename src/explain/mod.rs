@@ -42,6 +42,7 @@ mod text_row;
 mod timeline;
 #[cfg(test)]
 pub(crate) mod toy;
+mod unconverged;
 mod undecided;
 
 use self::described::Wording;

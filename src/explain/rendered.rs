@@ -97,6 +97,9 @@ pub struct RenderedStep {
     pub changes: Vec<String>,
     /// Whether the node is up after the step.
     pub up: bool,
+    /// The place of the step's message among the sends of the step `sent_at`.
+    #[serde(skip)]
+    pub(crate) sent_index: Option<usize>,
     #[serde(skip)]
     pub(crate) label_parts: StepLabel,
     /// The changes to the node, which `changes` prints.
@@ -136,6 +139,7 @@ impl RenderedStep {
             client: None,
             from: None,
             sent_at: None,
+            sent_index: None,
             sends: Vec::new(),
             events: Vec::new(),
             changes: Vec::new(),

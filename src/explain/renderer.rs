@@ -15,7 +15,7 @@ use crate::protocol::asides;
 use crate::protocol::{Links, NodeId, Protocol, StateView};
 use crate::recovery::FailingRun;
 use crate::system::replay::{replay, try_step};
-use crate::system::sent_messages::SentMessages;
+use crate::system::sent_messages::{SendOrigin, SentMessages};
 use crate::system::starts::{initial_choices, initial_step_count};
 use crate::system::untyped::{AnyAct, AnyNode, AnyOutbox, AnyScenario, AnyStep, AnyWorld, Value};
 use crate::system::{Replay, SearchState, Start};
@@ -342,7 +342,9 @@ impl<'a> Renderer<'a> {
             | AnyAct::Drop { from, .. }
             | AnyAct::Duplicate { from, .. } => {
                 rendered.from = Some(from.index());
-                rendered.sent_at = self.link_to_send(step, *from, number);
+                let origin = self.link_to_send(step, *from, number);
+                (rendered.sent_at, rendered.sent_index) =
+                    origin.map(|it| (it.step, it.index)).unzip();
             }
             AnyAct::Input { client, .. } => rendered.client = Some(client.to_string()),
             AnyAct::Timeout(timer) => {
@@ -404,9 +406,9 @@ impl<'a> Renderer<'a> {
         self.latest_views[at] = new.map(|view| (first_entry, view));
     }
 
-    /// Returns the number of the step that sent the message of `step`, and notes there if the step
-    /// `number` delivers or drops it.
-    fn link_to_send(&mut self, step: &AnyStep, from: NodeId, number: usize) -> Option<usize> {
+    /// Returns where the message of `step` was sent, and notes there if the step `number` delivers or
+    /// drops it.
+    fn link_to_send(&mut self, step: &AnyStep, from: NodeId, number: usize) -> Option<SendOrigin> {
         let origin = self.messages.take(step)?;
         let sends = match origin.step {
             0 => self.initial_sends.get_mut(from.index()),
@@ -417,7 +419,7 @@ impl<'a> Renderer<'a> {
         {
             sent.ends.push(number);
         }
-        Some(origin.step)
+        Some(origin)
     }
 }
 

@@ -109,7 +109,7 @@ impl Limits {
     }
 
     /// Returns these options without checkpoints and peers, which belong to the main search.
-    pub(super) fn for_auxiliary_search(&self) -> Limits {
+    pub(crate) fn for_auxiliary_search(&self) -> Limits {
         Limits { checkpoint: None, peers: None, ..self.clone() }
     }
 }

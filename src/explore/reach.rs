@@ -18,7 +18,7 @@ use crate::system::untyped::{AnyAct, AnyInvariant, AnyProtocol, AnyScenario, Any
 use crate::util::names::choose_among;
 
 /// Returns the run to a goal that `search` finds; see [`reach`](fn@super::reach).
-pub(super) fn reach(
+pub(crate) fn reach(
     scenario: &AnyScenario,
     goal: &str,
     search: &mut dyn FnMut(AnyScenario) -> Result<Exploration, ExploreError>,

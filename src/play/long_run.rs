@@ -5,12 +5,14 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use serde::Serialize;
 
-use super::{Annotations, Card, Detail, Play, PlayPosition, View};
+use super::data::{CardData, PageView};
+use super::{Card, Detail, Play, PlayPosition, View};
 #[cfg(feature = "live")]
 use super::{LONG_RUN, WORDING};
 use crate::explain::described::Wording;
 use crate::explain::renderer::Renderer;
 use crate::protocol::{Act, Links, NodeId};
+use crate::scenario::Violation;
 use crate::system::SearchState;
 use crate::system::replay::step_in_place;
 use crate::system::untyped::{AnyOutbox, AnyStep, Value};
@@ -21,24 +23,21 @@ const STRIDE: usize = 20;
 /// The number of clock ticks that do not make a run long.
 const MAX_FREE_TICKS: usize = 300;
 
-/// The last steps of a run.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
-#[non_exhaustive]
+/// The last steps of a run. It serializes as the data of the page.
+#[derive(Clone, Debug, Serialize)]
 pub struct RunWindow {
     /// A view that starts after the skipped steps, and numbers the others from 1. Only its `way` and
     /// `recorded` cover the whole run.
-    #[serde(flatten)]
+    #[serde(skip)]
     pub view: View,
     /// The number of steps that are not shown.
+    #[serde(skip)]
     pub skipped: usize,
-    /// The goals that those steps reached.
-    pub reached: Vec<String>,
     /// The number of messages that those steps delivered, and that the menu does not offer again.
+    #[serde(skip)]
     pub not_offered: usize,
-    /// The nodes after the last step, if the view's cards are abridged.
-    pub nodes_in_full: Vec<Card>,
     #[serde(flatten)]
-    annotations: Annotations,
+    data: PageView,
 }
 
 /// What consecutive windows have in common.
@@ -57,6 +56,9 @@ pub(super) struct WindowStart {
     pub(super) unmonitored: SearchState,
     /// The state without the injected bug, unless that has had an effect.
     pub(super) correct: Option<SearchState>,
+    /// The first violation of each invariant, with its step. A running cluster sends the page every
+    /// step, so only windows keep these.
+    violations: Vec<(usize, Violation)>,
     /// The indices of the goals that were reached.
     reached: BTreeSet<usize>,
     /// The receiver, sender and content of the delivered messages that set links keep.
@@ -70,6 +72,7 @@ impl WindowStart {
             state: play.initial_state(&play.scenario),
             unmonitored: play.initial_state(&play.unmonitored),
             correct: play.correct.as_ref().map(|correct| play.initial_state(correct)),
+            violations: Vec::new(),
             reached: BTreeSet::new(),
             delivered: BTreeSet::new(),
         }
@@ -132,39 +135,29 @@ impl Play {
         // Runs of ticks are folded.
         let ticks = steps.iter().filter(|step| step.act == Act::Tick).count();
         if steps.len() - ticks.min(MAX_FREE_TICKS) <= LONG_RUN {
-            let (view, annotations) = self.walk(path, PlayPosition::initial(self), &mut |_, _| {});
-            return RunWindow {
-                view,
-                skipped: 0,
-                reached: Vec::new(),
-                not_offered: 0,
-                nodes_in_full: Vec::new(),
-                annotations,
-            };
+            let walked = self.walk(path, PlayPosition::initial(self), &mut |_, _| {});
+            let data = self.page_view(&walked, 0, Vec::new());
+            return RunWindow { view: walked.0, skipped: 0, not_offered: 0, data };
         }
+
         let skipped = (steps.len() / STRIDE - 1) * STRIDE;
         let start = self.start_after(&steps[..skipped]);
         let nodes_in_full = self.full_cards(&self.unmonitored_after(steps));
-        let reached = start.reached.iter().map(|at| self.scenario.goals[*at].name.to_string());
-        let (view, annotations) = self.walk(path, start.position(self, WORDING), &mut |_, _| {});
-        RunWindow {
-            view,
-            annotations,
-            skipped,
-            reached: reached.collect(),
-            not_offered: start.delivered.len(),
-            nodes_in_full,
-        }
+        let walked = self.walk(path, start.position(self, WORDING), &mut |_, _| {});
+
+        let mut data = self.page_view(&walked, skipped, self.violations_data(&start.violations));
+        let goals = &self.scenario.goals;
+        data.reached = start.reached.iter().map(|at| goals[*at].name.to_string()).collect();
+        data.not_offered = start.delivered.len();
+        data.nodes_in_full = nodes_in_full;
+        RunWindow { view: walked.0, skipped, not_offered: data.not_offered, data }
     }
 
     /// Returns the cards of all nodes, with every item of their collections.
-    pub(super) fn full_cards(&self, state: &SearchState) -> Vec<Card> {
+    pub(super) fn full_cards(&self, state: &SearchState) -> Vec<CardData> {
         let cards = state.world.nodes.iter().map(|node| {
-            Card::new(
-                &self.unmonitored,
-                node,
-                self.cache.printouts.parse(&node.state).shape().clone(),
-            )
+            let shape = self.cache.printouts.parse(&node.state).shape().clone();
+            self.card_data(&Card::new(&self.unmonitored, node, shape))
         });
         cards.collect()
     }
@@ -180,7 +173,9 @@ impl Play {
         let mut start =
             self.start_within(steps).unwrap_or_else(|| WindowStart::initial(self).into());
         for step in &steps[start.steps.len()..] {
-            Arc::make_mut(&mut start).take(self, step);
+            let start = Arc::make_mut(&mut start);
+            self.add_violations(&start.state, start.steps.len(), &mut start.violations);
+            start.take(self, step);
         }
         *self.cache.start.lock().unwrap_or_else(PoisonError::into_inner) = Some(Arc::clone(&start));
         start

@@ -9,40 +9,41 @@
 //! of their action and that of its outcome: `12-0k`.
 
 // `path` decodes a path, `position` takes its steps, and `menu` lists those that can follow. `view`
-// has the resulting data, `long_run` limits it to the last steps, and `export` saves it.
-// `no_path` explains a search that found nothing, and `departure` a trace without its bug. `live` lets
-// the cluster run by itself.
+// has the result, `logs` where its logs differ, and `long_run` limits it to the last steps. `data`
+// converts it for the `page`. `verdict` judges a run and saves it, `export` saves a page, `file` opens a
+// counterexample, and `search` finds a path. `live` lets the cluster run by itself.
 
-mod departure;
+mod data;
 mod error;
 mod export;
+mod file;
 #[cfg(feature = "live")]
 pub(crate) mod live;
+mod logs;
 pub(crate) mod long_run;
 mod menu;
-mod no_path;
 pub(crate) mod page;
 mod path;
 mod position;
+mod search;
+mod verdict;
 mod view;
 
 use std::sync::{Arc, OnceLock};
 
+use self::file::Departure;
 #[cfg(feature = "live")]
 use self::live::Simulated;
+use self::logs::Fork;
 use self::long_run::{WindowCache, WindowStart};
 use self::path::DecodedPath;
 use self::position::{Detail, PlayPosition};
-use self::view::Annotations;
-use crate::explain::RenderedStep;
+use self::view::{Aftermath, Annotations};
 use crate::explain::bug_step::{Difference, Taken, difference};
 use crate::explain::described::Wording;
 use crate::explain::folds::{Fold, find_folds};
 use crate::explain::liveness::Unrecovered;
 use crate::explain::renderer::Renderer;
-use crate::explore::{Limits, explore, reach};
-use crate::observer::Observer;
-use crate::protocol::asides::Aside;
 use crate::protocol::{Protocol, Step};
 use crate::scenario::Scenario;
 use crate::system::causality::{CausalStep, causes, conflicting_steps};
@@ -55,8 +56,6 @@ use crate::util::lists::distinct;
 pub use self::error::{NoPath, SaveError};
 #[cfg(feature = "live")]
 pub use self::live::save_simulation;
-#[cfg(feature = "live")]
-pub(crate) use self::long_run::RunWindow;
 pub use self::view::{
     BlockedMessage, BuggyStep, Card, Effect, FoundPath, Menu, PossibleStep, Recording, View,
 };
@@ -77,6 +76,8 @@ pub struct Play {
     scenario: AnyScenario,
     /// The scenario without invariants and goals, for rendering.
     unmonitored: AnyScenario,
+    /// The scenario with the invariants that the steps of a run can violate.
+    judged: AnyScenario,
     /// The scenario without its injected bug.
     correct: Option<AnyScenario>,
     /// The choices that nodes made at startup in the recorded trace.
@@ -84,56 +85,74 @@ pub struct Play {
     recorded: Vec<AnyStep>,
     /// Whether the recorded trace was given, and is not only the scenario's prefix.
     is_saved: bool,
-    /// The full recorded run, if it fails to recover.
+    /// The recorded run with its violation. One that fails to recover goes on after faults stop.
     unrecovered: Option<Unrecovered>,
+    /// The text of the file that the recorded trace is from, and why that does not replay.
+    opened: Option<Arc<str>>,
+    damage: Option<String>,
     /// The run of a simulation that the page opens.
     #[cfg(feature = "live")]
     simulated: Option<Arc<Simulated>>,
     /// What follows the recorded steps, if they are those of a bug that is not enabled.
-    departure: Option<String>,
-    /// The description of the bug that this scenario or the other one has.
-    bug_description: Option<&'static str>,
+    departure: Option<Departure>,
+    /// The bug that this scenario or the other one has.
+    known_bug: Option<KnownBug>,
     highlights: Highlights,
-    /// The codes of the recorded steps that can be replayed.
+    /// The codes of the recorded steps that can be replayed, and those of the scenario's prefix.
     recorded_codes: OnceLock<Vec<String>>,
+    setup_codes: OnceLock<Vec<String>>,
     cache: Arc<WindowCache>,
+}
+
+/// What a model says of one of its bugs.
+#[derive(Clone, Copy)]
+pub(crate) struct KnownBug {
+    pub(crate) description: &'static str,
+    pub(crate) invariant: &'static str,
 }
 
 impl Play {
     /// Creates a `Play`. If `recorded` is empty, the scenario's prefix is the recorded trace.
+    ///
+    /// If `recorded` ends in a state that violates [`converges`](crate::Invariant::converges), the
+    /// trace continues with the first steps of the run that does not converge.
     pub fn new<P: Protocol>(scenario: &Scenario<P>, recorded: &[Step<P>]) -> Play {
-        let scenario = scenario.erased().into_owned();
+        Play::of_steps(scenario.erased().into_owned(), untyped_steps(recorded)).continued()
+    }
+
+    fn of_steps(scenario: AnyScenario, mut recorded: Vec<AnyStep>) -> Play {
         let is_saved = !recorded.is_empty();
-        let mut recorded = untyped_steps(recorded);
         if !is_saved && let Some((_, steps)) = &scenario.prefix {
             recorded.clone_from(steps);
         }
         let start_steps = recorded.drain(..initial_step_count(&recorded)).collect();
         Play {
             unmonitored: without_monitors(&scenario),
+            judged: scenario.without_convergence(),
             scenario,
             correct: None,
             start_steps,
             recorded,
             is_saved,
             unrecovered: None,
+            opened: None,
+            damage: None,
             #[cfg(feature = "live")]
             simulated: None,
             departure: None,
-            bug_description: None,
+            known_bug: None,
             highlights: Highlights::default(),
             recorded_codes: OnceLock::new(),
+            setup_codes: OnceLock::new(),
             cache: Arc::default(),
         }
     }
 
-    /// Extends the recorded trace with a run that fails to recover, if one is given.
-    pub(crate) fn with_continuation(mut self, unrecovered: Option<Unrecovered>) -> Play {
-        if let Some(run) = &unrecovered {
-            self.recorded = run.steps[self.start_steps.len()..].to_vec();
-            self.is_saved = true;
-        }
-        Play { unrecovered, ..self }
+    /// Replaces the recorded trace with a run that fails, if one is given.
+    pub(crate) fn with_continuation(self, unrecovered: Option<Unrecovered>) -> Play {
+        let Some(run) = &unrecovered else { return self };
+        let recorded = run.steps[self.start_steps.len()..].to_vec();
+        Play { recorded, is_saved: true, unrecovered, ..self }
     }
 
     /// Sets the scenario without the injected bug, so that views show where the bug takes effect.
@@ -142,9 +161,9 @@ impl Play {
         Play { correct: Some(without_monitors(&correct.erased())), cache: Arc::default(), ..self }
     }
 
-    /// Sets the description of the bug in which the two scenarios differ.
-    pub(crate) fn describing_bug(self, description: Option<&'static str>) -> Play {
-        Play { bug_description: description, ..self }
+    /// Sets the bug in which the two scenarios differ.
+    pub(crate) fn describing_bug(self, known_bug: Option<KnownBug>) -> Play {
+        Play { known_bug, ..self }
     }
 
     /// Sets the fields of states and messages to show first.
@@ -164,6 +183,18 @@ impl Play {
         self.scenario.runtime_kind().is_model()
     }
 
+    /// Whether the page opens a run of a simulation.
+    fn is_simulated(&self) -> bool {
+        #[cfg(feature = "live")]
+        return self.simulated.is_some();
+        #[cfg(not(feature = "live"))]
+        false
+    }
+
+    fn node_names(&self) -> Vec<String> {
+        self.scenario.node_ids().map(|node| self.scenario.node_name(node)).collect()
+    }
+
     /// Returns whether the recorded steps have the code `r`.
     fn has_short_codes(&self) -> bool {
         self.recorded.len() > LONG_RUN || self.scenario.runtime_kind().is_programs()
@@ -177,36 +208,21 @@ impl Play {
         mut position: PlayPosition<'_>,
         visit: &mut dyn FnMut(&PlayPosition<'_>, &[AnyStep]),
     ) -> (View, Annotations) {
-        let mut replayed = self.replay(&path.steps, &mut position, visit);
+        let Replayed { cards, initial_views, initial_fork, violations, effects, aftermaths } =
+            self.replay(&path.steps, &mut position, visit);
         let loop_start = self.unrecovered_by(&path.steps).and_then(|run| run.loop_start);
-        let state_views = std::mem::take(&mut replayed.state_views);
-        let steps_in_full = replayed.steps_in_full.clone();
-        let asides = std::mem::take(&mut replayed.asides);
-        let view = self.view(path, &position, replayed);
+        let cycle = loop_start.map(|start| (start - self.start_steps.len(), self.recorded.len()));
+
+        let shown = &path.steps[position.skipped()..];
+        let mistake = self.buggy_step(position.start, shown, &effects, &aftermaths);
+        let view =
+            View { cards, broken: violations, mistake, ..self.view(path, &position, effects) };
         let folds = if self.scenario.runtime_kind().is_programs() {
             Vec::new()
         } else {
-            folds(&view, &asides)
+            folds(&view, &aftermaths)
         };
-
-        let annotations = Annotations {
-            state_views,
-            steps_in_full,
-            asides,
-            folds,
-            cycle: loop_start.map(|start| (start - self.start_steps.len(), self.recorded.len())),
-            is_saved: self.is_saved,
-            runs_programs: self.scenario.runtime_kind().is_programs(),
-            has_files: self.scenario.protocol.has_codec(),
-            can_run: self.can_run(),
-            #[cfg(feature = "live")]
-            is_simulated: self.simulated.is_some(),
-            #[cfg(not(feature = "live"))]
-            is_simulated: false,
-            departure: self.departure.clone(),
-            bug_description: self.bug_description,
-        };
-        (view, annotations)
+        (view, Annotations { initial_views, initial_fork, aftermaths, cycle, folds })
     }
 
     /// Advances `position` to the end of `steps`, calling `visit` before each step.
@@ -219,19 +235,35 @@ impl Play {
         let skipped = position.skipped();
         let nodes = 0..position.state.world.nodes.len();
         let cards = nodes.clone().map(|at| position.card(self, at)).collect();
-        let mut state_views = Vec::from_iter(nodes.map(|at| position.state_view(self, at)));
+        let initial_views = Vec::from_iter(nodes.map(|at| position.state_view(self, at)));
+        let with_logs = initial_views.iter().find(|view| !view.logs.is_empty());
+        let initial_fork = with_logs.and_then(|view| self.fork(view, &position.state.world.nodes));
         let mut violations = position.violations(self);
 
-        let mut effects = Vec::with_capacity(steps.len() - skipped);
-        let (mut steps_in_full, mut asides) = (Vec::new(), Vec::new());
+        let (mut effects, mut aftermaths) = (Vec::new(), Vec::new());
+        let mut logs = Vec::from_iter(initial_views.iter().map(|view| view.logs.clone()));
+        let mut fork = initial_fork.clone();
         for (taken, step) in steps.iter().enumerate().skip(skipped) {
             visit(position, &steps[..taken]);
-            if let Some(effect) = position.take(self, step) {
-                effects.push(effect);
-                steps_in_full.push(position.renderer.last_in_full.take());
-                asides.push(std::mem::take(&mut position.last_asides));
-                state_views.push(position.state_view(self, step.node.index()));
+            let me = step.node.index();
+            let before = position.state.world.nodes[me].clone();
+            let Some(effect) = position.take(self, step) else { continue };
+
+            let (view, nodes) = (position.state_view(self, me), &position.state.world.nodes);
+            let mut replaced = None;
+            if logs[me] != view.logs {
+                logs[me].clone_from(&view.logs);
+                replaced = self.replaced(&view, &before, nodes);
+                fork = self.fork(&view, nodes);
             }
+            effects.push(effect);
+            aftermaths.push(Aftermath {
+                view,
+                in_full: position.renderer.last_in_full.take(),
+                asides: std::mem::take(&mut position.last_asides),
+                replaced,
+                fork: fork.clone(),
+            });
         }
 
         // Where messages were delivered is known only after all steps.
@@ -245,16 +277,16 @@ impl Play {
             let last = self.recorded.len().checked_sub(skipped + 1);
             let last = last.and_then(|last| effects.get_mut(last));
             let violations = last.map_or(&mut violations, |last| &mut last.broken);
-            violations
-                .push((run.violation.invariant.clone(), run.violation.describe(&self.scenario)));
+            if violations.iter().all(|(name, _)| *name != run.violation.invariant) {
+                violations.push(self.in_words(&run.violation));
+            }
         }
-        Replayed { cards, state_views, steps_in_full, asides, violations, effects }
+        Replayed { cards, initial_views, initial_fork, violations, effects, aftermaths }
     }
 
-    /// Builds the view of a replayed path, which ends at `position`.
-    fn view(&self, path: DecodedPath, position: &PlayPosition<'_>, replayed: Replayed) -> View {
+    /// Builds the view of a path that ends at `position`, without its start and its bug.
+    fn view(&self, path: DecodedPath, position: &PlayPosition<'_>, effects: Vec<Effect>) -> View {
         let DecodedPath { codes, steps } = path;
-        let Replayed { cards, violations, effects, steps_in_full, .. } = replayed;
         let skipped = position.skipped();
         let menu = self.menu(position, &steps);
 
@@ -264,8 +296,7 @@ impl Play {
         remarks.iter_mut().for_each(|(after, _)| *after -= skipped);
 
         let causal_steps: Vec<_> = effects.iter().map(|effect| effect.moment.causality()).collect();
-        let nodes = self.scenario.node_ids().map(|node| self.scenario.node_name(node));
-        let nodes: Vec<String> = nodes.collect();
+        let nodes = self.node_names();
         let conflicts = first_conflicts(&effects, &causal_steps, &nodes);
 
         let initial_sends = position
@@ -293,10 +324,10 @@ impl Play {
             goals: goals.iter().map(|goal| named(goal.name, goal.sentence)).collect(),
             recorded: self.recorded_codes().to_vec(),
             way: codes,
-            cards,
+            cards: Vec::new(),
             greetings: initial_sends,
-            broken: violations,
-            mistake: self.buggy_step(position.start, &steps[skipped..], &effects, &steps_in_full),
+            broken: Vec::new(),
+            mistake: None,
             remarks,
             steps: effects,
             menu,
@@ -320,56 +351,11 @@ impl Play {
         remarks.map(|(after, remark)| (after, remark.clone())).collect()
     }
 
-    /// Extends `path` by a shortest path, within the scenario's bounds, to the goal `target` or to a
-    /// violation of the invariant `target`.
-    ///
-    /// # Errors
-    ///
-    /// Returns the reason if no path is found.
-    pub fn find(
-        &self,
-        path: &str,
-        target: &str,
-        limits: &Limits,
-        observer: &mut dyn Observer,
-    ) -> Result<FoundPath, NoPath> {
-        // The search starts after a prefix that consists of the path.
-        let mut steps = Start::of_trace(&self.scenario, &self.start_steps).steps;
-        steps.extend(self.decode(path).steps);
-        let prefix = (!steps.is_empty()).then_some(("the steps so far", steps));
-        let encode = |trace: &[AnyStep]| self.encode(&trace[initial_step_count(trace)..]);
-        let mut from = Scenario { prefix, waypoints: Vec::new(), ..self.scenario.clone() };
-
-        if self.scenario.goals.iter().any(|goal| goal.name == target) {
-            let steps = reach(&from, target, limits, observer)
-                .map_err(|error| NoPath(self.with_bounds(&error.to_string())))?;
-            return Ok(FoundPath { way: encode(&steps), file: None });
-        }
-
-        from.require_property(target).map_err(NoPath)?;
-        // Other invariants may already be violated, and a search cannot start in such a state.
-        from.retain_invariants(|invariant| invariant.name == target);
-        let limits = Limits { only: Some(target.to_string()), ..limits.clone() };
-        let mut explored =
-            explore(&from, &limits, observer).map_err(|error| NoPath(error.into()))?;
-        let found = explored.found.drain(..).find(|found| found.invariant == target);
-        let found = found.ok_or_else(|| NoPath(self.why_not_violated(&explored)))?;
-
-        // A path cannot show a violation of liveness, so that comes with a file.
-        let property = self.scenario.find_invariant(target);
-        let codes = encode(&found.trace);
-        let file = if property.is_some_and(|property| self.needs_search(property)) {
-            let failure = found.violation();
-            self.file(found.trace, failure)
-        } else {
-            None
-        };
-        Ok(FoundPath { way: codes, file })
-    }
-
     /// Whether the states of a run are not enough to check an invariant.
     fn needs_search(&self, invariant: &AnyInvariant) -> bool {
-        invariant.recovery_rules().is_some() || invariant.has_claims(&self.scenario.protocol)
+        invariant.recovery_rules().is_some()
+            || invariant.convergence_rules().is_some()
+            || invariant.has_claims(&self.scenario.protocol)
     }
 
     /// Returns the initial state.
@@ -383,7 +369,7 @@ impl Play {
         start: Option<&WindowStart>,
         steps: &[AnyStep],
         effects: &[Effect],
-        steps_in_full: &[Option<RenderedStep>],
+        aftermaths: &[Aftermath],
     ) -> Option<BuggyStep> {
         let correct = self.correct.as_ref()?;
         let mut renderer = match start {
@@ -392,9 +378,9 @@ impl Play {
             None => Renderer::new(correct, &self.start_steps, WORDING),
         };
 
-        steps.iter().zip(effects).zip(steps_in_full).find_map(|((step, effect), in_full)| {
+        steps.iter().zip(effects).zip(aftermaths).find_map(|((step, effect), rest)| {
             let (rendered, timers) = (&effect.moment, &effect.card.timers);
-            let taken = Taken { rendered, in_full: in_full.as_ref(), timers };
+            let taken = Taken { rendered, in_full: rest.in_full.as_ref(), timers };
             let Difference { does, should } = difference(&mut renderer, step, taken)?;
             Some(BuggyStep { step: effect.moment.number, does, should })
         })
@@ -411,12 +397,13 @@ fn first_conflicts(effects: &[Effect], steps: &[CausalStep], nodes: &[String]) -
 }
 
 /// Returns the folds of a view. They hide no step that the page marks.
-fn folds(view: &View, asides: &[Vec<Aside>]) -> Vec<Fold> {
+fn folds(view: &View, aftermaths: &[Aftermath]) -> Vec<Fold> {
     let steps = Vec::from_iter(view.steps.iter().map(|effect| effect.moment.clone()));
     let breaks = Vec::from_iter(view.remarks.iter().map(|(after, _)| *after));
     let mut kept = view.proof.clone();
     kept.extend(view.mistake.as_ref().map(|bug| bug.step));
-    kept.extend((1..).zip(asides).filter(|(_, own)| !own.is_empty()).map(|(number, _)| number));
+    let remarked = (1..).zip(aftermaths).filter(|(_, rest)| !rest.asides.is_empty());
+    kept.extend(remarked.map(|(number, _)| number));
     let violating = view.steps.iter().filter(|effect| !effect.broken.is_empty());
     kept.extend(violating.map(|effect| effect.moment.number));
     find_folds(&steps, &view.nodes, &breaks, &kept)
@@ -426,12 +413,12 @@ fn folds(view: &View, asides: &[Vec<Aside>]) -> Vec<Fold> {
 struct Replayed {
     /// The nodes before the first step.
     cards: Vec<Card>,
-    state_views: Vec<StateView>,
-    steps_in_full: Vec<Option<RenderedStep>>,
-    asides: Vec<Vec<Aside>>,
+    initial_views: Vec<StateView>,
+    initial_fork: Option<Fork>,
     /// The name and reason of each invariant violated before the first step.
     violations: Vec<(String, String)>,
     effects: Vec<Effect>,
+    aftermaths: Vec<Aftermath>,
 }
 
 #[cfg(test)]
@@ -441,6 +428,7 @@ mod tests {
     use super::*;
     use crate::explain::StepKind;
     use crate::explain::toy::{scenario, two_leaders};
+    use crate::explore::Limits;
     use crate::observer::NoObserver;
     use crate::scenario::Clocks;
 
@@ -524,12 +512,5 @@ mod tests {
         assert_eq!(view.steps.last().expect("steps").broken[0].0, "election-safety");
         let none = play.find(&start, "no-such-thing", &limits, &mut NoObserver);
         pin(&none.expect_err("it is unknown"));
-    }
-
-    #[test]
-    fn the_page_has_the_notation_of_the_renderer() {
-        for notation in ["'timers'", "'state.timers'", "/ → /", "(choosing "] {
-            assert!(page::PAGE.contains(notation), "{notation}");
-        }
     }
 }

@@ -3,6 +3,7 @@
 use super::{LONG_RUN, Play};
 use crate::system::SearchState;
 use crate::system::replay::{enabled_steps, step_in_place, try_step};
+use crate::system::starts::initial_step_count;
 use crate::system::untyped::AnyStep;
 
 /// The place of the next step of a long recorded run.
@@ -18,6 +19,17 @@ pub(super) struct DecodedPath {
 impl Play {
     pub(super) fn recorded_codes(&self) -> &[String] {
         self.recorded_codes.get_or_init(|| self.encode(&self.recorded))
+    }
+
+    /// Returns the steps of the scenario's prefix, if its nodes start as those of the recorded run.
+    pub(super) fn setup(&self) -> &[AnyStep] {
+        let prefix = self.scenario.prefix.as_ref().map_or(&[][..], |(_, steps)| steps);
+        let (starts, steps) = prefix.split_at(initial_step_count(prefix));
+        if starts == self.start_steps { steps } else { &[] }
+    }
+
+    pub(super) fn setup_codes(&self) -> &[String] {
+        self.setup_codes.get_or_init(|| self.encode(self.setup()))
     }
 
     /// Returns the step that follows `taken` in the recorded run, if that starts with them.
@@ -105,11 +117,15 @@ impl Play {
             });
         }
         // A simulation takes steps that exploration does not, such as repeating a client script.
-        let missing = self.next_recorded(taken).filter(|step| {
-            steps.iter().all(|(_, other)| other != *step)
+        // So may the prefix.
+        let next_of_setup = self.setup().strip_prefix(taken).and_then(<[_]>::first);
+        for step in self.next_recorded(taken).into_iter().chain(next_of_setup) {
+            if steps.iter().all(|(_, other)| other != step)
                 && try_step(&self.unmonitored, &mut state.clone(), step, &mut out).is_ok()
-        });
-        steps.extend(missing.map(|step| (code(&steps.len().to_string(), step), step.clone())));
+            {
+                steps.push((code(&steps.len().to_string(), step), step.clone()));
+            }
+        }
         steps
     }
 }

@@ -8,8 +8,8 @@ use crate::explain::{RenderedStep, Sent};
 use crate::protocol::asides::{self, Aside};
 use crate::protocol::node::try_user_code;
 use crate::protocol::{NodeId, Protocol};
-use crate::system::untyped::AnyStep;
-use crate::system::{LastStep, SearchState};
+use crate::system::SearchState;
+use crate::system::untyped::{AnyNode, AnyStep};
 use crate::util::shape::Shape;
 
 /// The number of items that a card shows of each collection in a long run.
@@ -91,26 +91,13 @@ impl<'a> PlayPosition<'a> {
     }
 
     pub(super) fn state_view(&self, play: &Play, node: usize) -> StateView {
-        let (protocol, me) = (&play.scenario.protocol, NodeId::at(node));
+        let me = NodeId::at(node);
         let node = &self.state.world.nodes[node];
-        let mut view = StateView::of(me, node.clock, None);
         let first_entry = match self.detail {
             Detail::Steps => Wording::Abridged.first_entry(&play.scenario, me.index(), node),
             Detail::Everything | Detail::Abridged => self.renderer.first_entries[me.index()],
         };
-        let mut described = view.clone().starting_at(first_entry);
-        // A failing test saves this page, and must still report its violation.
-        match try_user_code(|| protocol.describe_state(&node.state, &mut described))
-            .map(|()| described.into_description())
-        {
-            Ok(Some(described)) => view = described,
-            Ok(None) => {
-                if let Err(panic) = try_user_code(|| protocol.visualize(&node.state, &mut view)) {
-                    view.field("visualize", panic);
-                }
-            }
-            Err(panic) => view.field("describe_state", panic),
-        }
+        let view = play.filled(node, StateView::of(me, node.clock, None).starting_at(first_entry));
         view.into_card(&|value| play.scenario.with_client_names(value))
     }
 
@@ -135,7 +122,27 @@ impl<'a> PlayPosition<'a> {
     }
 
     pub(super) fn violations(&self, play: &Play) -> Vec<(String, String)> {
-        let failures = self.state.failures(&play.scenario, LastStep::UNKNOWN).into_iter();
-        failures.map(|it| (it.invariant.clone(), it.describe(&play.scenario))).collect()
+        play.violations_in(&self.state).iter().map(|it| play.in_words(it)).collect()
+    }
+}
+
+impl Play {
+    /// Returns the `blank` view with what the protocol shows of `node`.
+    pub(super) fn filled(&self, node: &AnyNode, mut blank: StateView) -> StateView {
+        let protocol = &self.scenario.protocol;
+        let mut described = blank.clone();
+        // A failing test saves this page, and must still report its violation.
+        match try_user_code(|| protocol.describe_state(&node.state, &mut described))
+            .map(|()| described.into_description())
+        {
+            Ok(Some(described)) => return described,
+            Ok(None) => {
+                if let Err(panic) = try_user_code(|| protocol.visualize(&node.state, &mut blank)) {
+                    blank.field("visualize", panic);
+                }
+            }
+            Err(panic) => blank.field("describe_state", panic),
+        }
+        blank
     }
 }

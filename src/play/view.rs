@@ -1,7 +1,8 @@
-//! The data that the page shows: nodes, the steps taken and the steps enabled next.
+//! A trace as text: nodes, the steps taken and the steps enabled next. `data` converts it for the page.
 
 use serde::Serialize;
 
+use super::logs::Fork;
 use crate::explain::folds::Fold;
 use crate::explain::{Highlights, RenderedStep, Sent};
 use crate::protocol::asides::Aside;
@@ -56,32 +57,27 @@ pub struct View {
 }
 
 /// What the page needs in addition to a [`View`], which is exhaustive.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub(super) struct Annotations {
-    /// The view of each node before the first step, and then that of each step's node after it.
-    pub state_views: Vec<StateView>,
-    /// Each step as `Debug` output, if the protocol describes it differently.
-    pub steps_in_full: Vec<Option<RenderedStep>>,
-    /// The asides of each step.
-    pub asides: Vec<Vec<Aside>>,
+    /// The view of each node before the first step, and where their logs diverge.
+    pub initial_views: Vec<StateView>,
+    pub initial_fork: Option<Fork>,
+    pub aftermaths: Vec<Aftermath>,
     /// The numbers of steps before and after the loop, if the path completes one.
     pub cycle: Option<(usize, usize)>,
     /// The steps that share a row.
     pub folds: Vec<Fold>,
-    /// Whether the page shows a saved trace.
-    pub is_saved: bool,
-    /// Whether the nodes are real programs.
-    pub runs_programs: bool,
-    /// Whether a path can be saved as a file.
-    pub has_files: bool,
-    /// Whether the cluster can run by itself.
-    pub can_run: bool,
-    /// Whether the page opens a run of a simulation.
-    pub is_simulated: bool,
-    /// What follows the recorded steps, if they are those of a bug that is not enabled.
-    pub departure: Option<String>,
-    /// The model's description of the bug.
-    pub bug_description: Option<&'static str>,
+}
+
+/// What the page needs in addition to an [`Effect`].
+pub(super) struct Aftermath {
+    /// The view of the step's node.
+    pub view: StateView,
+    /// The step as `Debug` output, if the protocol describes it differently.
+    pub in_full: Option<RenderedStep>,
+    pub asides: Vec<Aside>,
+    /// The first entry that the step has replaced.
+    pub replaced: Option<Fork>,
+    pub fork: Option<Fork>,
 }
 
 /// A path found by [`Play::find`](super::Play::find).
@@ -152,7 +148,8 @@ pub struct Effect {
     pub moment: RenderedStep,
     /// The node after the step.
     pub card: Card,
-    /// The name and reason of each invariant violated after the step.
+    /// The name and reason of each invariant violated after the step. A failure of liveness is
+    /// reported by the last step of its recorded run.
     pub broken: Vec<(String, String)>,
     /// The goals that are reached there, by name.
     pub reached: Vec<String>,

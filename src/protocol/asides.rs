@@ -2,13 +2,10 @@
 
 use std::cell::RefCell;
 
-use serde::Serialize;
-
 use crate::protocol::{Label, NodeId};
 
 /// A line that follows a step. Its text has the ids of nodes.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
-#[serde(rename_all = "snake_case")]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Aside {
     Remark(String),
     /// A message that the model has discarded instead of sending it.

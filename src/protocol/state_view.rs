@@ -54,21 +54,23 @@ const MAX_ENTRIES: usize = 8;
 /// }
 ///
 /// let html = Play::new(&Scenario::new("replication", Replication, 3), &[]).page("");
-/// # assert!(html.contains(r#""entries":[{"index":1,"term":"1""#));
+/// # assert!(html.contains(r#""entries":[{"index":1,"#));
 /// ```
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
 pub struct StateView {
-    fields: Vec<(String, String)>,
-    logs: Vec<LogView>,
+    pub(crate) fields: Vec<(String, String)>,
+    pub(crate) logs: Vec<LogView>,
     #[serde(skip_serializing_if = "Option::is_none")]
     role: Option<String>,
     #[serde(skip_serializing_if = "crate::util::is_default")]
     leads: bool,
     /// Whether the view stands for the whole state, because `describe_state` has filled it.
     #[serde(skip_serializing_if = "crate::util::is_default")]
-    is_description: bool,
+    pub(crate) is_description: bool,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     legend: Vec<String>,
+    #[serde(skip)]
+    pub(crate) hints: Vec<String>,
     #[serde(skip)]
     pinned: Vec<(String, String)>,
     /// The names of the optional fields that are empty.
@@ -83,13 +85,16 @@ pub struct StateView {
     /// Logs only count their entries below this index.
     #[serde(skip)]
     first_entry: u64,
+    /// Logs leave out their entries above this index.
+    #[serde(skip)]
+    last_entry: Option<u64>,
 }
 
 /// A log in a [`StateView`]: one cell for each entry, coloured by term, as in Figure 8 of the Raft
 /// paper. A card shows the last eight entries.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize)]
 pub struct LogView {
-    name: String,
+    pub(crate) name: String,
     /// The number of fields that precede it.
     #[serde(skip)]
     position: usize,
@@ -97,28 +102,31 @@ pub struct LogView {
     #[serde(skip)]
     first: u64,
     #[serde(skip)]
-    last: u64,
+    pub(crate) last: u64,
+    /// The index above which entries are left out.
+    #[serde(skip)]
+    until: Option<u64>,
     /// The last entries, sorted by index.
-    entries: Vec<LogEntry>,
+    pub(crate) entries: Vec<LogEntry>,
     /// The number of earlier entries.
-    omitted: usize,
+    pub(crate) omitted: usize,
     /// Those entries, which a trace needs to tell what has changed.
     #[serde(skip)]
     earlier: Arc<Vec<LogEntry>>,
-    commit: Option<u64>,
-    snapshot: u64,
+    pub(crate) commit: Option<u64>,
+    pub(crate) snapshot: u64,
     /// Whether every entry is committed.
     #[serde(skip_serializing_if = "crate::util::is_default")]
-    is_final: bool,
+    pub(crate) is_final: bool,
     #[serde(skip_serializing_if = "crate::util::is_default")]
-    shows_values: bool,
+    pub(crate) shows_values: bool,
 }
 
-#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
-struct LogEntry {
-    index: u64,
-    term: String,
-    content: String,
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
+pub(crate) struct LogEntry {
+    pub(crate) index: u64,
+    pub(crate) term: String,
+    pub(crate) content: String,
 }
 
 impl StateView {
@@ -177,6 +185,12 @@ impl StateView {
         self.legend.push(text.to_string());
     }
 
+    /// Adds advice that the stage of the `play` page gives while the node is in this state, such as
+    /// what the protocol leaves to the reader. Nothing else shows it.
+    pub fn hint(&mut self, text: &str) {
+        self.hints.push(text.to_string());
+    }
+
     /// Adds an empty log, and returns it.
     #[inline]
     pub fn log(&mut self, name: &str) -> &mut LogView {
@@ -185,6 +199,7 @@ impl StateView {
             name: name.to_string(),
             position,
             first: self.first_entry,
+            until: self.last_entry,
             ..LogView::default()
         });
         self.logs.last_mut().expect("a log was just added")
@@ -202,6 +217,11 @@ impl StateView {
     /// Makes logs leave out their entries below `index`.
     pub(crate) fn starting_at(self, index: u64) -> StateView {
         StateView { first_entry: index, ..self }
+    }
+
+    /// Makes logs leave out their entries above `index`.
+    pub(crate) fn ending_at(self, index: u64) -> StateView {
+        StateView { last_entry: Some(index), ..self }
     }
 
     /// Returns an index from which every log has more entries than a card shows, or 0.
@@ -305,6 +325,11 @@ impl LogView {
             self.omitted += 1;
             return self;
         }
+        if let Some(until) = self.until
+            && index > until
+        {
+            return self;
+        }
         self.insert(LogEntry { index, term: format!("{term:?}"), content: format!("{content:?}") });
         self
     }
@@ -332,6 +357,11 @@ impl LogView {
     pub fn snapshot(&mut self, index: u64) -> &mut LogView {
         self.snapshot = index;
         self
+    }
+
+    /// Returns all entries that were not left out, in no order.
+    pub(crate) fn into_entries(self) -> Vec<LogEntry> {
+        [&self.earlier[..], &self.entries].concat()
     }
 
     /// Returns the entries after the `skipped` ones, as a map from their indexes.

@@ -59,6 +59,14 @@ impl<P: Protocol> Invariant<P> {
 }
 
 impl<P: Protocol> Scenario<P> {
+    /// Returns the scenario that judges a run which claims no violation, such as one made by hand.
+    /// `converges` is about another run, which only follows if faults stop.
+    pub(crate) fn without_convergence(&self) -> Scenario<P> {
+        let mut scenario = self.clone();
+        scenario.retain_invariants(|invariant| invariant.convergence_rules().is_none());
+        scenario
+    }
+
     /// Whether `condition` holds for the rules of some `converges` invariant.
     pub(crate) fn any_convergence(&self, condition: impl Fn(ConvergenceRules) -> bool) -> bool {
         self.invariants.iter().filter_map(Invariant::convergence_rules).any(condition)

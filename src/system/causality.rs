@@ -104,13 +104,17 @@ pub(crate) fn conflicting_steps(
     nodes: &[String],
     reason: &str,
 ) -> Vec<usize> {
-    let is_name_char = |ch: char| ch.is_alphanumeric() || "_-".contains(ch);
-    let named: Vec<&str> = reason.split(|ch| !is_name_char(ch)).collect();
     let last_emit = |node: usize| {
         steps.iter().rfind(|step| step.node == node && step.emits).map(|step| step.number)
     };
-    let nodes = nodes.iter().enumerate().filter(|(_, name)| named.contains(&name.as_str()));
-    nodes.filter_map(|(node, _)| last_emit(node)).collect()
+    named_nodes(nodes, reason).into_iter().filter_map(last_emit).collect()
+}
+
+/// Returns the indices of the `nodes` whose names occur in `reason`. Only pictures depend on it.
+pub(crate) fn named_nodes(nodes: &[String], reason: &str) -> Vec<usize> {
+    let is_name_char = |ch: char| ch.is_alphanumeric() || "_-".contains(ch);
+    let named: Vec<&str> = reason.split(|ch| !is_name_char(ch)).collect();
+    (0..nodes.len()).filter(|node| named.contains(&nodes[*node].as_str())).collect()
 }
 
 #[cfg(test)]

@@ -218,6 +218,7 @@ pub(crate) struct Recording {
 pub(crate) struct HandledStep {
     pub(crate) node: NodeId,
     pub(crate) occurrence: AnyOccurrence,
+    pub(crate) choices: Vec<u32>,
     pub(crate) before: Shared<AnyNode>,
     pub(crate) after: Shared<AnyNode>,
     pub(crate) sends: Vec<(NodeId, Value)>,
@@ -547,6 +548,7 @@ impl<'a> Continuation<'a> {
             self.recording.first.push(HandledStep {
                 node: me,
                 occurrence,
+                choices: self.out.choices.taken(),
                 before,
                 after,
                 sends,

@@ -88,7 +88,11 @@ fn subject(
     if play.without_bug {
         return Ok(model.play_without_bug(&text, &source)?.into());
     }
-    Ok(model.play_file(&text, &source)?.into())
+    let opened = model.play_file(&text, &source)?;
+    if let Some(damage) = opened.damage() {
+        session.eprintln(&format!("warning: {source}: {damage}"));
+    }
+    Ok(opened.into())
 }
 
 /// Opens the user's browser. Failure is ignored, because the address has been printed.

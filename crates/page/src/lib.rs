@@ -20,7 +20,6 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use serde::Deserialize;
-use serde_json::json;
 use splitbrain::catalog::{AnyModel, Catalog};
 use splitbrain::counterexample::FileError;
 use splitbrain::play::Play;
@@ -47,20 +46,11 @@ macro_rules! export {
 }
 
 /// The paths to which the page posts.
-pub const PATHS: [&str; 10] = [
-    "/look",
-    "/window",
-    "/timeline",
-    "/find",
-    "/save",
-    "/page",
-    "/frames",
-    "/menu",
-    "/shrink",
-    "/choices",
-];
+pub const PATHS: [&str; 9] =
+    ["/window", "/timeline", "/find", "/save", "/page", "/frames", "/menu", "/shrink", "/choices"];
 
 const JSON: &str = "application/json";
+const JSON_LINES: &str = "application/x-ndjson";
 
 /// The media type and the body of an answer, or an error message.
 pub type Answer = Result<(&'static str, String), String>;
@@ -96,10 +86,11 @@ struct Query {
     way: String,
     /// The text of the file that was opened on the page, if one was.
     file: Option<String>,
-    /// Whether the correct protocol takes the steps of that file.
+    /// Whether the correct protocol takes the place of the file's or the address's bug.
     #[serde(default)]
     without_bug: bool,
-    /// The query of the page's address: `model`, `scenario`, `bug` and the model's parameters.
+    /// The query of the page's address: `model`, `scenario`, `bug` and the model's parameters. Other
+    /// names are ignored, because sites add their own to links.
     #[serde(default)]
     address: BTreeMap<String, String>,
     /// The goal or the invariant to search for.
@@ -116,7 +107,8 @@ impl<'a> Handler<'a> {
         Handler { catalog, find_model, initial, chosen: Mutex::default(), live: Mutex::default() }
     }
 
-    /// Answers a request to one of the [`PATHS`]. The answer to `/find` is the last of its lines.
+    /// Answers a request to one of the [`PATHS`]. The answer to `/find` and `/shrink` is the last of its
+    /// lines.
     ///
     /// # Errors
     /// Returns a message for the reader if the request is invalid.
@@ -126,26 +118,26 @@ impl<'a> Handler<'a> {
         let subject = self.subject(&query)?;
         match path {
             "/choices" => Ok((JSON, subject.choices(self.catalog).to_string())),
-            "/find" => Ok(("application/x-ndjson", search::find(&subject.play, &query, host))),
+            "/find" => Ok((JSON_LINES, search::find(&subject.play, &query, host))),
             "/shrink" => {
                 let (_, file) = self.respond(&subject.play, &query, "/save")?;
                 let model = (self.find_model)(self.catalog, &file, search::SOURCE);
-                let shrunk = search::shrink(model.map_err(|error| error.to_string())?, &file, host);
-                Ok((JSON, shrunk.map_err(|error| error.to_string())?))
+                let model = model.map_err(|error| error.to_string())?;
+                Ok((JSON_LINES, search::shrink(model, &file, host)))
             }
             _ => self.respond(&subject.play, &query, path),
         }
     }
 
     fn subject(&self, query: &Query) -> Result<Subject, String> {
-        let Some(source) = Source::of(query) else {
+        let Some(source) = Source::of(query, self.initial.as_ref()) else {
             return self.initial.clone().ok_or_else(|| "the address names no model".to_string());
         };
         let mut chosen = self.chosen.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some((_, subject)) = chosen.as_ref().filter(|(last, _)| *last == source) {
             return Ok(subject.clone());
         }
-        let subject = source.open(self.catalog, self.find_model).map_err(|it| it.to_string())?;
+        let subject = source.open(self.catalog, self.find_model)?;
         *chosen = Some((source, subject.clone()));
         Ok(subject)
     }
@@ -172,7 +164,6 @@ impl<'a> Handler<'a> {
 /// standalone page.
 fn respond_by_hand(play: &Play, way: &str, path: &str) -> Answer {
     Ok(match path {
-        "/look" => (JSON, json!(play.look(way)).to_string()),
         "/window" => (JSON, serde_json::to_string(&play.window(way)).expect("text and numbers")),
         "/timeline" => (JSON, play.timeline(way).to_string()),
         "/save" => (JSON, play.save(way).unwrap_or_default()),

@@ -54,7 +54,7 @@ pub(crate) mod store;
 pub(crate) mod store_invariants;
 pub(crate) mod view;
 
-use splitbrain::play::{Label, StateView};
+use splitbrain::play::{Label, StateView, remark};
 use splitbrain::{ClientId, NodeId, Outbox, Protocol, Units, data};
 
 pub use bugs::Bug;
@@ -184,7 +184,11 @@ impl Protocol for Lock {
                 client.give_up(out);
             }
             // The client checks its lease here, but its request may still arrive too late.
-            (Stance::Holding { ends, .. }, _) if out.now() >= ends => client.give_up(out),
+            (Stance::Holding { ends, .. }, _) if out.now() >= ends => {
+                let me = out.me();
+                remark(|| format!("{me} sees that the lease has ended, and sends nothing"));
+                client.give_up(out);
+            }
             (Stance::Holding { .. }, Input::Renew) => {
                 out.send(SERVICE, Message::Renew(client.token));
             }

@@ -98,7 +98,7 @@ pub fn updated<P: Counted>() -> Goal<P> {
 
 /// A query sees an update.
 pub fn queried<P: Counted>() -> Goal<P> {
-    Goal::seen("queried", "A query reflects an acknowledged update.", |_, observed| {
+    Goal::seen("queried", "A query reflects an update.", |_, observed| {
         matches!(P::seen(observed), Some(Seen::Queried(_, 1..)))
     })
 }

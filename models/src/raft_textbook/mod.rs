@@ -325,6 +325,10 @@ impl Protocol for RaftTextbook {
             Role::Leader { .. } => view.leading_role("Leader"),
         }
         view.field("term", server.term);
+        view.hint(
+            "A leader here has no heartbeat timer, so its followers time out unless you let it \
+             replicate. The model raft has heartbeats.",
+        );
         self.visualize(server, view);
         match &server.role {
             // A candidate's own vote is in `voted_for`.

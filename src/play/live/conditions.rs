@@ -63,7 +63,8 @@ pub(super) fn describe(scenario: &AnyScenario, fault: &Fault) -> String {
         let side = scenario.node_ids().filter(|node| fault.nodes().contains(node) == is_inside);
         Vec::from_iter(side.map(|node| scenario.node_name(node))).join(", ")
     });
-    format!("split: {inside} | {outside}")
+    // The stage has the nodes that are cut off on its right.
+    format!("split: {outside} | {inside}")
 }
 
 impl Change {

@@ -9,12 +9,12 @@ use super::clients::Request;
 use super::conditions::Conditions;
 use super::cursor::Cursor;
 use crate::explain::abbreviate;
-use crate::play::{WORDING, path};
+use crate::play::{Play, WORDING, path};
 use crate::protocol::{Act, NodeId, Protocol, Step};
 use crate::scenario::To;
 use crate::simulate::Fault;
 use crate::simulate::run::resumed::leaves_enough_nodes;
-use crate::system::untyped::{AnyScenario, AnyStep};
+use crate::system::untyped::{AnyScenario, AnyStep, Value};
 use crate::util::words::pluralize;
 
 /// What the user does to a running cluster. Nodes are given by their indices.
@@ -56,12 +56,15 @@ pub(super) struct Control {
     pub(super) node: Option<usize>,
     pub(super) label: String,
     pub(super) action: Action,
+    /// Whether it is a failure detector's report, which its node has yet to act on.
+    pub(super) is_awaited: bool,
     /// What it does, or why it is refused.
     pub(super) effect: Result<Effect, String>,
 }
 
 /// A position, from which the controls are derived.
 struct Controls<'a> {
+    play: &'a Play,
     scenario: &'a AnyScenario,
     cursor: &'a Cursor,
     conditions: Conditions,
@@ -92,7 +95,7 @@ impl LiveRun {
             control.map(|control| control.effect)
         };
         let at = self.shown.position();
-        found.unwrap_or_else(|| Err(format!("{action:?} is not possible after step {at}")))
+        found.unwrap_or_else(|| Err(format!("that action is not possible after step {at}")))
     }
 
     pub(super) fn controls(&self, cursor: &Cursor) -> Vec<Control> {
@@ -100,7 +103,8 @@ impl LiveRun {
             return Vec::new();
         }
         let scenario = &self.play.scenario;
-        let here = Controls { scenario, cursor, conditions: self.conditions(cursor.position()) };
+        let conditions = self.conditions(cursor.position());
+        let here = Controls { play: &self.play, scenario, cursor, conditions };
         let requests = cursor.clients.next_requests(scenario, cursor.state());
         let mut controls = here.of_cluster();
         if scenario.protocol.as_transitions().is_none() {
@@ -119,7 +123,13 @@ impl Controls<'_> {
         let mut controls = Vec::new();
         let mut add = |label: &str, action, conditions| {
             let effect = Ok(Effect::Conditions(conditions));
-            controls.push(Control { node: None, label: label.to_string(), action, effect });
+            controls.push(Control {
+                node: None,
+                label: label.to_string(),
+                action,
+                is_awaited: false,
+                effect,
+            });
         };
         if !self.cursor.clients.positions().is_empty() {
             let has_clients = !conditions.has_clients;
@@ -137,7 +147,13 @@ impl Controls<'_> {
         let (scenario, index) = (self.scenario, me.index());
         let mut controls = Vec::new();
         let mut add = |label: &str, action, effect| {
-            controls.push(Control { node: Some(index), label: label.to_string(), action, effect });
+            controls.push(Control {
+                node: Some(index),
+                label: label.to_string(),
+                action,
+                is_awaited: false,
+                effect,
+            });
         };
 
         if self.is_up(me) {
@@ -230,6 +246,7 @@ impl Controls<'_> {
             let control = Control {
                 node: Some(me.index()),
                 action: Action::Request(me.index(), path::code(&index.to_string(), &step)),
+                is_awaited: self.is_news(&step, input),
                 effect: self.admit(me, request, &text).map(|()| Effect::Step(step)),
                 label: if *is_open { format!("{text} again") } else { text },
             };
@@ -250,6 +267,18 @@ impl Controls<'_> {
             }
         }
         if controls.is_empty() { Vec::from_iter(refused) } else { controls }
+    }
+
+    /// Whether `step` reports a node that is down, and has an effect.
+    fn is_news(&self, step: &AnyStep, input: &Value) -> bool {
+        let (scenario, before) = (&self.play.unmonitored, &self.cursor.start.unmonitored);
+        let nodes = &before.world.nodes;
+        if !self.down().any(|subject| scenario.is_report(input, subject, &nodes[subject])) {
+            return false;
+        }
+        let mut after = before.clone();
+        after.take(scenario, step, &mut scenario.outbox());
+        after.world.nodes[step.node].state != nodes[step.node].state
     }
 
     fn admit(&self, me: NodeId, request: &Request, text: &str) -> Result<(), String> {

@@ -9,11 +9,11 @@ use super::conditions::{Change, describe};
 use super::cursor::Cursor;
 use super::timers::RunningTimer;
 use super::{Action, LiveRun};
-use crate::explain::RenderedStep;
 use crate::explain::described::Wording;
+use crate::play::data::{MistakeData, TakenStep, ViolationData};
 use crate::play::export::embed;
-use crate::play::{BuggyStep, Card, Effect, RunWindow, StateView, WORDING, path};
-use crate::protocol::asides::Aside;
+use crate::play::long_run::RunWindow;
+use crate::play::{BuggyStep, Menu, PossibleStep, WORDING, path};
 use crate::protocol::{Act, Links, NodeId, Protocol, Step};
 use crate::simulate::run::resumed::partitions_lose;
 use crate::simulate::run::watched::RunEnd;
@@ -33,7 +33,7 @@ struct Frames {
     steps: Vec<Frame>,
     /// The changes of conditions before, between and after the steps.
     changes: Vec<Value>,
-    mistake: Option<BuggyStep>,
+    mistake: Option<MistakeData>,
     /// Set if no step follows.
     end: Option<End>,
     /// The scenario's shortest timer. Like all times, it is in microseconds.
@@ -48,18 +48,12 @@ struct Frames {
 #[derive(Serialize)]
 struct Frame {
     #[serde(flatten)]
-    step: RenderedStep,
+    step: TakenStep,
     time: u64,
-    in_full: Option<RenderedStep>,
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    asides: Vec<Aside>,
-    broken: Vec<(String, String)>,
-    reached: Vec<String>,
     is_outside_constraint: bool,
     /// The timers of the step's node after it.
     timers: Vec<RunningTimer>,
-    /// The node and the buttons after the step, unless they are unchanged.
-    shown: Option<(Card, StateView)>,
+    /// The buttons after the step, unless they are unchanged.
     buttons: Option<Vec<Button>>,
 }
 
@@ -69,12 +63,13 @@ struct Button {
     label: String,
     action: Action,
     refusal: Option<String>,
+    is_awaited: bool,
 }
 
 #[derive(Default, Serialize)]
 struct End {
     text: String,
-    violation: Option<(String, String)>,
+    violation: Option<ViolationData>,
     /// Whether the cluster only waits for an action.
     is_idle: bool,
     /// Whether the violation is a missed progress goal.
@@ -124,19 +119,19 @@ impl LiveRun {
             (&self.play, self.shown.start.position(&self.play, Wording::Abridged));
         let in_flight = BTreeSet::from_iter(self.shown.messages.in_flight());
         let steps = if self.why_frozen().is_none() { self.next_steps() } else { Vec::new() };
-        let next = steps.into_iter().filter_map(|(code, step)| {
-            let mut option = json!(position.clone().take(play, &step)?);
-            option["code"] = json!(code);
-            if let Act::Deliver { from, message } = &step.act {
-                option["is_copy"] = json!(!in_flight.contains(&(*from, step.node, message)));
-            }
-            Some(option)
-        });
-        Ok(json!({
-            "next": Vec::from_iter(next),
-            "held": play.blocked(&position),
-            "nodes_in_full": play.full_cards(self.shown.state()),
-        }))
+        let (mut next, mut copies) = (Vec::new(), Vec::new());
+        for (code, step) in steps {
+            let Some(effect) = position.clone().take(play, &step) else { continue };
+            next.push(PossibleStep { code, beyond: None, effect });
+            copies.push(matches!(&step.act, Act::Deliver { from, message }
+                if !in_flight.contains(&(*from, step.node, message))));
+        }
+
+        let mut menu = play.menu_data(&Menu { next, held: play.blocked(&position) }, at);
+        menu.next.iter_mut().zip(copies).for_each(|(option, is_copy)| option.is_copy = is_copy);
+        let mut menu = json!(menu);
+        menu["nodes_in_full"] = json!(play.full_cards(self.shown.state()));
+        Ok(menu)
     }
 
     /// Returns the steps of the menu at the position that is shown, with their codes.
@@ -179,40 +174,38 @@ impl LiveRun {
         let start = &self.loaded.start;
         let replayed =
             play.replay(steps, &mut start.position(play, Wording::Abridged), &mut |_, _| {});
-        let (effects, in_full) = (replayed.effects, replayed.steps_in_full);
-        if from + effects.len() < to {
+        if from + replayed.effects.len() < to {
             return Err("the run does not replay: is a handler not deterministic?".to_string());
         }
 
-        let mut asides = replayed.asides.into_iter();
-        let mut views = replayed.state_views.into_iter();
-        let mut nodes = Vec::from_iter(replayed.cards.into_iter().zip(views.by_ref()));
+        let mut nodes = Vec::from_iter(replayed.cards.into_iter().zip(replayed.initial_views));
         let buttons = self.buttons();
         let timers = play.scenario.node_ids().map(|me| self.timers(me)).collect();
         let mut last_buttons = buttons.clone();
         let (mut frames, mut mistake) = (Vec::new(), None);
-        for (index, ((effect, view), in_full)) in
-            (from..).zip(effects.into_iter().zip(views).zip(in_full))
-        {
-            let Effect { moment: mut step, card, broken, reached } = effect;
+        let taken = replayed.effects.into_iter().zip(replayed.aftermaths);
+        for (index, (mut effect, aftermath)) in (from..).zip(taken) {
             let was_correct = self.loaded.start.correct.is_some();
             let origin = self.loaded.take(play, &steps[index]);
             if was_correct && self.loaded.start.correct.is_none() {
-                mistake = self.mistake_in(index);
+                mistake = self.mistake_in(index).map(|bug| play.mistake_data(&bug));
             }
-            (step.number, step.sent_at) = (index + 1, origin.map(|origin| origin.step));
-            step.sends.iter_mut().for_each(|sent| sent.ends.clear());
+
+            let moment = &mut effect.moment;
+            moment.number = index + 1;
+            (moment.sent_at, moment.sent_index) = origin.map(|it| (it.step, it.index)).unzip();
+            moment.sends.iter_mut().for_each(|sent| sent.ends.clear());
+            let mut step = play.taken_step(&effect, &aftermath, 0);
+            if if_changed(&mut nodes[effect.moment.node], (effect.card, aftermath.view)).is_none() {
+                step.after = None;
+            }
+
             frames.push(Frame {
+                step,
                 time: self.run.times[index].as_micros(),
-                in_full,
-                asides: asides.next().unwrap_or_default(),
-                broken,
-                reached,
                 is_outside_constraint: !play.scenario.includes(&self.loaded.state().world),
                 timers: self.timers(steps[index].node),
-                shown: if_changed(&mut nodes[step.node], (card, view)),
                 buttons: if_changed(&mut last_buttons, self.buttons()),
-                step,
             });
         }
 
@@ -237,12 +230,8 @@ impl LiveRun {
         let mut before = Cursor::initial(play);
         before.seek(play, &steps[..index]);
         let step = play.replay(steps, &mut before.start.position(play, WORDING), &mut |_, _| {});
-        let bug = play.buggy_step(
-            Some(&before.start),
-            &steps[index..],
-            &step.effects,
-            &step.steps_in_full,
-        )?;
+        let bug =
+            play.buggy_step(Some(&before.start), &steps[index..], &step.effects, &step.aftermaths)?;
         Some(BuggyStep { step: index + 1, ..bug })
     }
 
@@ -265,7 +254,7 @@ impl LiveRun {
     }
 
     fn timers(&self, me: NodeId) -> Vec<RunningTimer> {
-        self.loaded.timers.of(&self.play.scenario, self.loaded.state(), me)
+        self.loaded.timers.of(&self.play, self.loaded.state(), me)
     }
 
     fn buttons(&self) -> Vec<Button> {
@@ -274,6 +263,7 @@ impl LiveRun {
             label: control.label,
             action: control.action,
             refusal: control.effect.err(),
+            is_awaited: control.is_awaited,
         });
         buttons.collect()
     }
@@ -310,13 +300,11 @@ impl LiveRun {
             RunEnd::Violated(_) => "The run has stopped at a violation.",
             RunEnd::Finished => "The simulated run ends here, without a violation.",
             RunEnd::CutShort => "The simulated run ends at its state constraint or step limit.",
-            RunEnd::Idle => "Nothing more happens until you send a request or change a fault.",
+            RunEnd::Idle => "Nothing more happens by itself.",
         };
-        let violation = self.violation(at).map(|violation| {
-            (violation.invariant.clone(), violation.describe(&self.play.scenario))
-        });
-        let is_stall =
-            violation.iter().any(|(name, _)| self.play.scenario.progress_named(name).is_some());
+        let is_stall = self.violation(at).is_some_and(|violation| self.is_stall(violation));
+        let violation = self.violation(at).map(|violation| self.play.in_words(violation));
+        let violation = violation.map(|it| self.play.violation_data(&it, at, None));
         Some(End {
             text: text.to_string(),
             violation,

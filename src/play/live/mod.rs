@@ -26,7 +26,6 @@ use crate::scenario::{Faults, Violation};
 use crate::simulate::run::clients::ClientPosition;
 use crate::simulate::run::resumed::{Resumed, time_unit};
 use crate::simulate::run::watched::{RunEnd, WatchedRun};
-use crate::system::LastStep;
 use crate::system::untyped::{AnyStep, typed_steps};
 
 pub use self::controls::Action;
@@ -39,8 +38,6 @@ const MIN_LOOKAHEAD: usize = 200;
 /// A running cluster. A position in it is the number of steps taken.
 pub struct LiveRun {
     play: Play,
-    /// The same with the scenario's own fault budget, under which a file is replayed.
-    for_files: Play,
     /// The scenario's shortest timer.
     unit: Span,
     run: WatchedRun,
@@ -79,11 +76,15 @@ impl Play {
                 (WatchedRun { steps: decoded.steps, times, end: None }, Vec::new())
             }
         };
-        let (recorded, recorded_codes) = (Vec::new(), OnceLock::new());
-        let for_files = Play { recorded, recorded_codes, unrecovered: None, ..self.clone() };
+        let mut play = Play {
+            recorded: Vec::new(),
+            recorded_codes: OnceLock::new(),
+            unrecovered: None,
+            opened: None,
+            ..self.clone()
+        };
 
-        // Where simulated nodes restart, `converges` must not take one that is down for lost.
-        let mut play = for_files.clone();
+        // Nodes restart wherever simulated ones do.
         let kinds = self.scenario.simulated_faults();
         if self.scenario.permanent_crashes().is_none()
             && (kinds.crashes || kinds.waves || kinds.power)
@@ -99,7 +100,6 @@ impl Play {
             loaded: Cursor::initial(self),
             shown: Cursor::initial(self),
             play,
-            for_files,
         })
     }
 }
@@ -186,9 +186,17 @@ impl LiveRun {
     /// The run is shorter, or the protocol is not serializable.
     pub fn save(&mut self, at: usize) -> Result<String, String> {
         self.require(at)?;
-        // Far beyond the bounds, a search for recovery need not end.
-        let is_suspect = |name: &str| self.violation(at).is_some_and(|it| it.invariant == name);
-        let file = self.for_files.save_steps(self.run.steps[..at].to_vec(), &is_suspect);
+        let (play, steps) = (&self.play, self.run.steps[..at].to_vec());
+        // The simulator also finds what no state shows.
+        let file = match (self.violation(at), &play.simulated) {
+            (Some(violation), Some(simulated)) if self.is_stall(violation) => {
+                simulated.stall_file(play, &violation.invariant)
+            }
+            (Some(violation), _) if self.is_beyond_states(violation) => {
+                play.file([&play.start_steps[..], &steps].concat(), violation.clone())
+            }
+            _ => play.save_steps(steps),
+        };
         file.ok_or_else(|| "this protocol cannot be saved in a file".to_string())
     }
 
@@ -213,6 +221,17 @@ impl LiveRun {
         }
     }
 
+    /// Whether a violation is a missed progress goal.
+    fn is_stall(&self, violation: &Violation) -> bool {
+        self.play.scenario.progress_named(&violation.invariant).is_some()
+    }
+
+    /// Whether a violation is one of liveness, which a simulation checks when its faults stop.
+    fn is_beyond_states(&self, violation: &Violation) -> bool {
+        let invariant = self.play.scenario.find_invariant(&violation.invariant);
+        invariant.is_some_and(|it| self.play.needs_search(it))
+    }
+
     /// Returns why no action is possible at the position that is shown.
     fn why_frozen(&self) -> Option<String> {
         if !self.play.can_run() {
@@ -221,7 +240,7 @@ impl LiveRun {
         if self.shown.position() >= Self::MAX_STEPS {
             return Some(format!("a run has at most {} steps: go back first", Self::MAX_STEPS));
         }
-        let violation = self.shown.state().failure(&self.play.scenario, LastStep::UNKNOWN, None)?;
+        let violation = self.play.violations_in(self.shown.state()).into_iter().next()?;
         Some(format!("{} is violated here: go back first", violation.invariant))
     }
 

@@ -6,19 +6,31 @@ use std::sync::Arc;
 
 use super::LiveRun;
 use super::conditions::{Change, Conditions};
-use crate::counterexample::write_whole;
+use crate::counterexample::{Counterexample, FoundBy, write_whole};
 use crate::play::Play;
 use crate::play::SaveError;
 use crate::protocol::{Protocol, Span};
 use crate::scenario::Scenario;
+use crate::shrink::Minimality;
 use crate::simulate::run::watched::{RunEnd, WatchedRun};
-use crate::simulate::{Plan, RunKey, TimedFault};
+use crate::simulate::{Plan, Rerun, RunKey, TimedFault};
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::AnyScenario;
 
 pub(in crate::play) struct Simulated {
     pub(super) run: WatchedRun,
     pub(super) changes: Vec<Change>,
+    plan: Plan,
+    key: RunKey,
+}
+
+impl Simulated {
+    /// Returns the file of this run, which misses its progress `goal`.
+    pub(super) fn stall_file(&self, play: &Play, goal: &str) -> Option<String> {
+        let (run, violation) = Rerun::failing(&play.judged, &self.plan, self.key, goal)?;
+        let (found_by, minimality) = (FoundBy::Hand, Minimality::AsFound);
+        play.text_of(&Counterexample::of_run(&play.judged, run, violation, found_by, minimality))
+    }
 }
 
 /// Saves a self-contained HTML page that plays one simulated run, whether it passes, fails or stalls.
@@ -56,9 +68,12 @@ impl Play {
             simulated: Some(Arc::new(Simulated {
                 changes: changes(&self.scenario, plan, &run),
                 run,
+                plan: plan.clone(),
+                key,
             })),
             recorded: Vec::new(),
             recorded_codes: Default::default(),
+            setup_codes: Default::default(),
             cache: Arc::default(),
             ..self
         }

@@ -4,9 +4,11 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 
+use crate::play::Play;
+use crate::play::data::Tree;
 use crate::protocol::{Delay, NodeId};
 use crate::system::SearchState;
-use crate::system::untyped::{AnyOutbox, AnyScenario, Value};
+use crate::system::untyped::{AnyOutbox, Value};
 use crate::util::shape::simplified_debug;
 
 /// The position at which each node has last set each timer, and its delay.
@@ -16,7 +18,7 @@ pub(super) struct RunningTimers(BTreeMap<(NodeId, Value), (usize, Delay)>);
 /// A timer that is set.
 #[derive(Serialize)]
 pub(super) struct RunningTimer {
-    name: String,
+    name: Tree,
     /// The number of the step that has set it, or 0.
     since: usize,
     /// Its longest delay, in microseconds.
@@ -35,15 +37,11 @@ impl RunningTimers {
     }
 
     /// Returns the timers that node `me` has in `state`.
-    pub(super) fn of(
-        &self,
-        scenario: &AnyScenario,
-        state: &SearchState,
-        me: NodeId,
-    ) -> Vec<RunningTimer> {
+    pub(super) fn of(&self, play: &Play, state: &SearchState, me: NodeId) -> Vec<RunningTimer> {
+        let scenario = &play.scenario;
         let timers = scenario.own_timers(&state.world.nodes[me.index()]).filter_map(|timer| {
             let (since, delay) = self.0.get(&(me, timer.clone()))?;
-            let (name, most) = (simplified_debug(timer), delay.most.as_micros());
+            let (name, most) = (play.tree(&simplified_debug(timer)), delay.most.as_micros());
             (!scenario.lacks_clock_for(me, timer)).then_some(RunningTimer {
                 name,
                 since: *since,

@@ -1,223 +1,432 @@
-
 // A cluster that runs by itself: loads its steps, plays them in time, and sends the reader's actions.
 
-/* global $, at:writable, run:writable, view, recording, search, load, note, leave, face, isMenuOpen, classify, lastChange, paintLive,
-   now:writable, isStage, popup, stageWait, animateArena, LOOKAHEAD */
-/* exported liveQuery, liveMoves, openLive, closeLive, goLive, act, now */
+import { leave } from 'page/address.js';
+import { animateArena } from 'page/arena.js';
+import { $, note, plural, setBusy } from 'page/dom.js';
+import { face } from 'page/faces.js';
+import { paint } from 'page/paint.js';
+import { begin, fail, load } from 'page/server.js';
+import {
+  canUndo,
+  isAtEnd,
+  isMenuOpen,
+  isPlanned,
+  isStage,
+  nextRequest,
+  page,
+  recording,
+  startsWith,
+  takesStep,
+  withViolations,
+} from 'page/state.js';
+import { LOOKAHEAD, stageWait } from 'page/traffic.js';
+import { isSame, words } from 'page/values.js';
+import { fieldChanges, keyMoment } from 'page/words.js';
 
-// Set while such a run is shown:
-//   way, actions  the steps with which it began, and each action with its position. They determine the run.
-//   steps         those that are loaded. `states` has the nodes, buttons and goals before the first and after each.
-//   changes       the changes of partitions, pauses and clients, each `after` a number of steps
-//   end           why no step follows, once that is known
-let live;
-let isRunning = false;
-// Each command ends the playback or the jump of the previous one.
-let command = 0;
-// Requests are sent one at a time, because each depends on the answer to the last.
-let requests = Promise.resolve();
-// Rows must not move between the press and the release of a click.
-let isPressed = false;
-addEventListener('pointerdown', event => { isPressed = !!event.target.closest('button'); });
-for (const type of ['pointerup', 'pointercancel', 'contextmenu']) addEventListener(type, () => { isPressed = false; });
-
-// At normal speed, in milliseconds: the scenario's shortest timer, the longest wait, and the least time for a step that is not routine.
-const UNIT_MS = 250, MAX_WAIT_MS = 2000, STEP_MS = 100;
+// At normal speed in the diagram, in milliseconds: the scenario's shortest timer, the longest wait,
+// and the least time for a step that is not routine.
+const UNIT_MS = 250,
+  MAX_WAIT_MS = 2000,
+  STEP_MS = 100;
 // The time for which the cluster waits after an action, so that another can follow at the same moment.
 const ACTION_MS = 2000;
 // The steps that are loaded at once, and that a jump skips at most in a run without an end.
-const BATCH = 50, MAX_JUMP = 1000;
+const BATCH = 50,
+  MAX_JUMP = 1000;
 
 const sleep = ms => new Promise(done => setTimeout(done, ms));
-const inTurn = task => requests = requests.then(task, task);
-// Whether the run has an end of its own.
-const isPlanned = () => !!recording || live.first.is_simulated && !live.actions.length;
-const query = (at, more) => ({ way: live.way, live: { actions: live.actions, at, ...more } });
-const liveQuery = () => query(isPlanned() ? 2 ** 31 : at);
 
-// Returns the request that a step makes possible at a node with a clock, if the reader has just sent it the one before.
-function nextRequest(position) {
-  const node = live.actions.at(-1)?.[1].request?.[0];
-  if (live.frames[position][node]?.clock == null) return;
-  const [before, after] = [position - 1, position].map(k => live.states[k].buttons.filter(it => it.node === node && it.action.request));
-  const isNew = it => live.steps[position - 1].kind === 'input' || before.some(old => old.refusal && old.label === it.label);
-  const next = after.find(it => !it.refusal && isNew(it));
-  return next && !lastChange(position)?.has_clients && `${next.label} at ${view.nodes[node]}`;
-}
-// The run waits for such a request, because a lease may be shorter than anyone's reaction.
-const isWaiting = () => live.waitsIn === command;
+// Requests are sent one at a time, because each depends on the answer to the last.
+let requests = Promise.resolve();
+const inTurn = task => (requests = requests.then(task, task));
 
-function startLive(first, way, actions) {
-  const nodes = first.cards.map((card, i) => face(card, first.state_views[i]));
-  live = { first, way, actions, steps: [], changes: [], seen: new Map(), frames: [nodes], states: [{ cards: first.cards, reached: [] }] };
+// Rows must not move between the press and the release of a click.
+let isPressed = false;
+addEventListener('pointerdown', event => {
+  isPressed = !!event.target.closest('button');
+});
+for (const type of ['pointerup', 'pointercancel', 'contextmenu'])
+  addEventListener(type, () => (isPressed = false));
+
+export const liveRequest = (at, more, live = page.live) => ({
+  way: live.way,
+  live: { actions: live.actions, at, ...more },
+});
+
+// --- Loading ---
+
+// Says what a step is like, apart from its numbers.
+function patternOf(step) {
+  const subject = `${words(step.subject)} ${fieldChanges(step).map(it => it.path)}`.replace(
+    /\b\d+/g,
+    '',
+  );
+  return [
+    step.node,
+    step.from,
+    step.kind,
+    step.sends.length,
+    step.events.map(it => words(it)),
+    subject,
+    step.sends.some(it => it.is_refusal),
+  ].join();
 }
-function closeLive() {
-  command++;
-  [live, isRunning] = [undefined, false];
-}
-// Shows a run at a position. Returns whether that was possible.
-async function openLive(first, { way = '', actions = [], at: position = 0 }) {
-  startLive(first, way, actions);
-  const mine = live;
-  if (recording) append(0, recording.live);
-  else if (!await inTurn(() => loadFrom(0, 0))) {
-    if (live === mine) closeLive();
-    return false;
-  }
-  run = [];
-  await seek(position);
-  return true;
+
+// A step is routine if it repeats one since the last fault, request or change of role.
+function classify(live, step) {
+  const k = step.number,
+    previous = live.steps[k - 2],
+    [before, after] = [k - 1, k].map(it => live.frames[it][step.node]);
+  const changedAt = live.changes.findLast(it => it.after < k)?.after ?? 0,
+    moment = keyMoment(step, before, after);
+  step.isViolation = live.states[k].violations !== live.states[k - 1].violations;
+  step.isEvent =
+    step.isViolation ||
+    before.is !== after.is ||
+    before.leads !== after.leads ||
+    before.up !== after.up ||
+    !!step.replaced;
+  step.calmSince =
+    step.isEvent || step.kind === 'input' ? k : Math.max(previous?.calmSince ?? 0, changedAt);
+  step.pattern = patternOf(step);
+
+  const hasChanged =
+    before !== after &&
+    !isSame([before.epoch, before.custom.logs], [after.epoch, after.custom.logs]);
+  const isNews =
+    step.calmSince === k || step.remarks.length > 0 || live.mistake?.step === k || hasChanged;
+  // A step without an effect is news only after a fault.
+  const isInert = !fieldChanges(step).length && !step.events.length;
+  const isRepeated =
+    step.kind === 'tick'
+      ? isInert
+      : live.seen.get(step.pattern) > (isInert ? changedAt : step.calmSince);
+  if (isRepeated && !isNews) step.routineSince = (changedAt < k - 1 && previous?.routineSince) || k;
+  else step.moment = moment;
+  live.seen.set(step.pattern, k);
 }
 
 // Replaces everything after position `from`.
-function append(from, { steps, changes, buttons, timers, mistake, ...rest }) {
-  if (from < live.steps.length) live.seen = new Map(live.steps.slice(0, from).map(it => [it.pattern, it.number]));
+function append(live, from, { steps, changes, buttons, timers, mistake, ...rest }) {
+  if (from < live.steps.length)
+    live.seen = new Map(live.steps.slice(0, from).map(it => [it.pattern, it.number]));
   live.steps.length = from;
   live.states.length = live.frames.length = from + 1;
   Object.assign(live.states[from], { buttons, timers });
   live.changes = [...live.changes.filter(it => it.after < from), ...changes];
   Object.assign(live, rest, { mistake: live.mistake?.step <= from ? live.mistake : mistake });
+
   for (const step of steps) {
-    const before = live.states.at(-1), nodes = live.frames.at(-1), { node, shown } = step;
+    const before = live.states.at(-1),
+      nodes = live.frames.at(-1),
+      { node, after } = step;
     // A node with a long log comes only as the protocol describes it.
-    if (shown && !shown[0].name && !shown[0].fields.length) Object.assign(shown[0], { name: nodes[node].name, fields: [['state', 'open the menu to load it']] });
+    if (after && !after.card.fields.length) after.card.name ||= nodes[node].name;
     live.steps.push(step);
-    live.frames.push(shown ? nodes.with(node, face(...shown)) : nodes);
+    live.frames.push(after ? nodes.with(node, face(after)) : nodes);
     live.states.push({
-      cards: shown ? before.cards.with(node, shown[0]) : before.cards, buttons: step.buttons ?? before.buttons,
-      timers: before.timers.with(node, step.timers), reached: [...new Set([...before.reached, ...step.reached])],
+      buttons: step.buttons ?? before.buttons,
+      timers: before.timers.with(node, step.timers),
+      violations: withViolations(before.violations, step),
+      reached: [...new Set([...before.reached, ...step.reached])],
     });
-    classify(step);
+    classify(live, step);
   }
 }
-async function loadFrom(from, count, actions = live.actions) {
-  const mine = live, answer = await load('frames', query(from, { count, actions }));
-  if (mine !== live) return false;
-  if (typeof answer === 'string') {
-    isRunning = false;
-    note(answer);
-    return false;
-  }
+
+async function loadFrom(live, from, count, actions = live.actions) {
+  const answer = await load('frames', liveRequest(from, { count, actions }, live), {
+    source: live.source,
+  });
   live.actions = actions;
-  append(from, answer);
-  return true;
+  append(live, from, answer);
 }
-// Loads the steps up to a position. Returns whether no other command has come meanwhile.
-async function loadUntil(position) {
-  const mine = command, isMissing = () => mine === command && !live.end && live.steps.length < position;
+
+// Loads the steps up to a position, unless another command comes.
+async function loadUntil(live, position, isLatest) {
+  const isMissing = () => isLatest() && !live.end && live.steps.length < position;
   while (isMissing()) {
     const count = Math.min(10 * BATCH, Math.max(BATCH, position - live.steps.length));
-    if (!isRunning) $('status').textContent = `Loading step ${live.steps.length} …`;
-    if (!await inTurn(() => !isMissing() || loadFrom(live.steps.length, count))) break;
+    if (!page.isRunning && count > 4 * BATCH)
+      $('status').textContent = `Loading step ${live.steps.length} …`;
+    await inTurn(() => isMissing() && loadFrom(live, live.steps.length, count));
   }
-  return mine === command;
 }
 
-// Draws the current position. A cluster that stands still also gets its menu and its address.
-async function show() {
-  const mine = command;
-  if (isStage() && !await loadUntil(at + LOOKAHEAD)) return;
-  const menu = !recording && (isMenuOpen() || popup) ? await inTurn(() => mine === command && load('menu', query(at))) : {};
-  if (mine !== command) return;
-  if (typeof menu === 'string') note(menu);
-  const { way, actions } = live;
-  history.replaceState(history.state, '', '#' + (recording ? at : 'run=' + encodeURIComponent(JSON.stringify({ way, actions, at }))));
-  paintLive(typeof menu === 'string' ? {} : menu);
-  document.body.ariaBusy = false;
-}
-function interrupt() {
-  search?.abort();
-  document.body.ariaBusy = true;
-  note('');
-  return ++command;
-}
-async function seek(position) {
-  interrupt();
-  isRunning = false;
-  if (!await loadUntil(position)) return;
-  at = Math.min(position, live.steps.length);
-  await show();
-}
-// Goes to the next fault, change of role, violation or awaited request.
-async function jump() {
-  interrupt();
-  const last = isPlanned() ? Infinity : at + MAX_JUMP;
-  let position = at;
-  do if (!await loadUntil(++position)) return;
-  while (position < last && live.steps[position - 1]?.isEvent === false && !nextRequest(position) && !live.changes.some(it => it.after === position));
-  await seek(position);
-  if (position === last) note(`There was no fault or change of role in ${MAX_JUMP} steps.`);
-}
-async function act(action) {
-  const hasWaited = isWaiting();
-  isRunning ||= hasWaited && !action.step;
-  const mine = interrupt(), count = ['crash', 'restart', 'wipe', 'request', 'step'].some(kind => action[kind] !== undefined) ? 1 : 0;
-  await inTurn(async () => {
-    const from = at;
-    if (live && await loadFrom(from, count, [...live.actions, [from, action]])) at = from + count;
+// --- Showing ---
+
+// Builds the view that cards, rows and the menu read, and draws it.
+function showPosition(at, menu) {
+  const { live } = page,
+    { first, steps, states, mistake, frames, end } = live;
+  const view = {
+    ...first,
+    steps: steps.slice(0, at),
+    mistake,
+    remarks: [],
+    next: [],
+    held: [],
+    ...menu,
+  };
+  Object.assign(page, {
+    at,
+    now: at,
+    frames,
+    view,
+    reached: states[at].reached,
+    violations: states[at].violations,
   });
-  if (mine !== command) return;
-  if (live.steps[at - 1]?.isViolation) isRunning = false;
-  else if (hasWaited && action.request && nextRequest(at)) [live.waitsIn, isRunning] = [command, false];
-  await show();
-  if (isRunning) sleep(isStage() && !action.request ? ACTION_MS / 4 : ACTION_MS).then(() => play(mine));
+  if (isAtEnd() && end.violation)
+    page.violations = withViolations(page.violations, { violations: [end.violation] });
+
+  if (!page.isRunning) live.fraction = 0;
+  live.furthest = Math.min(steps.length, Math.max(at, live.furthest));
+  paint();
 }
 
-// Returns the milliseconds before the next step, at normal speed.
-function waitForNext() {
-  if (isStage()) {
-    now = at;
-    return stageWait(MAX_WAIT_MS);
-  }
-  const step = live.steps[at], gap = step.time - (live.steps[at - 1]?.time ?? 0);
-  return Math.max(Math.min(gap / live.unit * UNIT_MS, MAX_WAIT_MS), step.routineSince ? 1 : STEP_MS);
-}
-async function play(mine) {
-  for (let credit = 0, last = performance.now(); mine === command; await sleep(isStage() ? 16 : 40)) {
-    if (!await loadUntil(at + 1)) return;
-    // The stage must know when a message arrives before it has.
-    if (isStage()) live.prefetch ??= loadUntil(at + LOOKAHEAD).then(() => live && delete live.prefetch);
-    const time = performance.now(), before = at;
-    credit += isPressed ? 0 : Math.min(time - last, 500) * $('speed').value;
-    last = time;
-    while (isRunning && at < live.steps.length && credit >= waitForNext()) {
-      credit -= waitForNext();
-      const { isViolation } = Object.assign(live.steps[at++], { playedAt: time });
-      if (!isViolation && nextRequest(at)) live.waitsIn = command;
-      isRunning = !isViolation && !isWaiting();
-    }
-    if (at === live.steps.length) credit = 0;
-    live.fraction = isRunning && at < live.steps.length ? credit / waitForNext() : 0;
+// Loads what a position needs, and draws it. Returns whether no other command has come meanwhile.
+async function show(position, isLatest, live = page.live) {
+  try {
+    await loadUntil(live, position + LOOKAHEAD, isLatest);
+    const at = Math.min(position, live.steps.length),
+      wantsMenu = !recording && (page.popup || (page.live && isMenuOpen()) || page.shown.menu);
+    const menu =
+      wantsMenu &&
+      !page.isRunning &&
+      (await inTurn(() => isLatest() && load('menu', liveRequest(at, {}, live))));
+    if (!isLatest()) return false;
 
-    // An idle cluster runs on after the next action.
-    const hasEnded = at === live.steps.length && live.end;
-    if (hasEnded && !live.end.is_idle) isRunning = false;
-    if (hasEnded || !isRunning) return show();
-    if (at > before) paintLive();
-    else if (isStage()) animateArena();
+    Object.assign(page, { live, run: [] });
+    showPosition(at, menu);
+    setBusy(false);
+    return true;
+  } catch (error) {
+    return stopWith(error, isLatest);
   }
 }
-// Makes the current step the beginning of a run. Returns whether that was possible.
-async function goLive() {
-  if (recording || !view.can_run || document.body.ariaBusy === 'true') return false;
-  const mine = interrupt(), start = { way: run.slice(0, at).join('.'), at }, first = await load('window', { way: '' });
-  if (mine !== command) return false;
-  if (typeof first === 'string') note(first);
-  else leave();
-  if (typeof first !== 'string' && await openLive(first, start)) return true;
-  document.body.ariaBusy = false;
+
+function stopWith(error, isLatest) {
+  if (!isLatest()) return false;
+  page.isRunning = false;
+  if (page.live) showPosition(Math.min(page.at, page.live.steps.length));
+  fail(error);
   return false;
 }
-async function toggleRunning() {
-  if (isRunning) return seek(at);
-  if (!live && !await goLive()) return;
-  const mine = interrupt();
-  isRunning = true;
-  await show();
-  play(mine);
+
+// Shows the run of a link, which begins with the view `first`. Throws if that is not a run.
+export async function openLive(first, { way = '', actions = [], at }, isLatest) {
+  const states = [{ violations: first.violations, reached: [] }],
+    frames = [first.initial.map(face)];
+  const live = {
+    first,
+    source: page.source,
+    way,
+    actions,
+    steps: [],
+    states,
+    frames,
+    changes: [],
+    seen: new Map(),
+    undone: [],
+    furthest: 0,
+  };
+  if (recording) append(live, 0, recording.live);
+  else await inTurn(() => loadFrom(live, 0, 0));
+  return isLatest() && show(at, isLatest, live);
 }
 
-const liveMoves = {
-  run: toggleRunning, jump, back: () => at && seek(at - 1), on: () => seek(at + 1), start: () => seek(0),
-  end: () => seek(isPlanned() ? Infinity : Math.max(at, live.furthest)),
+// Makes the current step the beginning of a run. A scenario keeps its whole setup.
+export async function goLive() {
+  const { view, run, at } = page,
+    isLatest = begin(),
+    taken = run.slice(0, at);
+  const way = (startsWith(view.setup, taken) ? view.setup : taken).join('.');
+  try {
+    const first = await load('window');
+    if (!isLatest()) return false;
+    if (at < run.length) leave();
+    return await openLive(first, { way, at }, isLatest);
+  } catch (error) {
+    return stopWith(error, isLatest);
+  }
+}
+
+export function seek(position) {
+  page.isRunning = false;
+  return show(position, begin());
+}
+
+// Goes to the next fault, change of role, replaced entry, violation or awaited request.
+async function jump() {
+  const { live, at } = page,
+    isLatest = begin(),
+    last = isPlanned() ? Infinity : at + MAX_JUMP;
+  const isRoutine = k =>
+    live.steps[k - 1]?.isEvent === false &&
+    !nextRequest(k) &&
+    !live.changes.some(it => it.after === k);
+  page.isRunning = false;
+
+  let position = at;
+  try {
+    do await loadUntil(live, ++position, isLatest);
+    while (isLatest() && position < last && isRoutine(position));
+  } catch (error) {
+    return stopWith(error, isLatest);
+  }
+  if (isLatest() && (await show(position, isLatest)) && position === last) {
+    note(`There was no fault or change of role in ${plural(MAX_JUMP, 'step')}.`);
+  }
+}
+
+// --- Acting ---
+
+// Continues the run with the actions that `change` returns for the current position, if any.
+async function withActions(change, isLatest) {
+  const { live } = page;
+  try {
+    await inTurn(async () => {
+      const { at } = page,
+        [actions, count] = change(at) ?? [];
+      if (!actions) return;
+      await loadFrom(live, at, count, actions);
+      // The earlier steps are gone, so no command may find their position.
+      if (page.live === live) showPosition(Math.min(at + count, live.steps.length));
+    });
+    return isLatest();
+  } catch (error) {
+    return stopWith(error, isLatest);
+  }
+}
+
+export async function act(action, undone = []) {
+  const { live } = page,
+    hasWaited = live.waitsIn === page.command,
+    isLatest = begin();
+  page.isRunning ||= hasWaited && !action.step;
+  // The run may have gone on since the button was drawn.
+  const isOffered = at =>
+    action.step || live.states[at].buttons.some(it => isSame(it.action, action) && !it.refusal);
+  const change = at =>
+    isOffered(at) && [[...live.actions, [at, action]], takesStep(action) ? 1 : 0];
+  live.undone = undone;
+  if (!(await withActions(at => change(at) || undefined, isLatest))) return;
+
+  if (live.steps[page.at - 1]?.isViolation) page.isRunning = false;
+  else if (hasWaited && action.request && nextRequest(page.at))
+    [live.waitsIn, page.isRunning] = [page.command, false];
+  if (!(await show(page.at, isLatest)) || !page.isRunning) return;
+  await sleep(
+    (isStage() && !action.request ? ACTION_MS / 4 : ACTION_MS) / Math.max(1, page.shown.speed),
+  );
+  play(isLatest);
+}
+
+// Takes back a step, or the action that has followed it.
+async function back() {
+  if (!canUndo()) return page.at && seek(page.at - 1);
+  const { live } = page,
+    isLatest = begin();
+  page.isRunning = false;
+  const change = () => {
+    if (!canUndo()) return;
+    live.undone.push(live.actions.at(-1));
+    return [live.actions.slice(0, -1), 0];
+  };
+  if (await withActions(change, isLatest)) await show(page.at, isLatest);
+}
+
+function forward() {
+  const { undone } = page.live,
+    [position, action] = undone.at(-1) ?? [];
+  if (position !== page.at) return seek(page.at + 1);
+  page.isRunning = false;
+  return act(action, undone.slice(0, -1));
+}
+
+// --- Playing ---
+
+// Returns the milliseconds before the step after `at`, at normal speed.
+function waitAfter(at) {
+  if (isStage()) return stageWait(at, MAX_WAIT_MS);
+  const { steps, unit } = page.live,
+    gap = steps[at].time - (steps[at - 1]?.time ?? 0);
+  return Math.max(
+    Math.min((gap / unit) * UNIT_MS, MAX_WAIT_MS),
+    steps[at].routineSince ? 1 : STEP_MS,
+  );
+}
+
+// Takes the steps for which `credit` milliseconds are enough. Returns their end, and the time that is left.
+function advance(credit) {
+  const { live } = page;
+  let { at } = page;
+  while (page.isRunning && at < live.steps.length && credit >= waitAfter(at)) {
+    credit -= waitAfter(at);
+    const { isViolation } = Object.assign(live.steps[at++], { playedAt: performance.now() });
+    const waits = !isViolation && !!nextRequest(at);
+    if (waits) live.waitsIn = page.command;
+    page.isRunning = !isViolation && !waits;
+  }
+
+  const hasNext = page.isRunning && at < live.steps.length;
+  live.fraction = hasNext ? credit / waitAfter(at) : 0;
+  return [at, hasNext ? credit : 0];
+}
+
+async function play(isLatest) {
+  const { live } = page;
+  let [credit, last, prefetch] = [0, performance.now()];
+  try {
+    for (; isLatest(); await sleep(isStage() ? 16 : 40)) {
+      // The stage must know when a message arrives before it has.
+      prefetch ??= loadUntil(live, page.at + LOOKAHEAD, isLatest).then(
+        () => (prefetch = undefined),
+        () => {},
+      );
+      await loadUntil(live, page.at + 1, isLatest);
+      if (!isLatest()) return;
+
+      const time = performance.now(),
+        [at, left] = advance(
+          credit + (isPressed ? 0 : Math.min(time - last, 500) * page.shown.speed),
+        );
+      [credit, last] = [left, time];
+      // An idle cluster runs on after the next action.
+      const hasEnded = at === live.steps.length && live.end;
+      if (hasEnded && !live.end.is_idle) page.isRunning = false;
+      if (at > page.at) showPosition(at);
+      else if (isStage()) animateArena();
+      if (hasEnded || !page.isRunning) return await show(at, isLatest);
+    }
+  } catch (error) {
+    stopWith(error, isLatest);
+  }
+}
+
+export async function toggleRunning() {
+  if (page.isRunning) return seek(page.at);
+  if (!page.live && !(await goLive())) return;
+  const isLatest = begin();
+  page.isRunning = true;
+  if (await show(page.at, isLatest)) play(isLatest);
+}
+
+// Draws the position again, for another view of it.
+function refresh() {
+  if (page.isRunning) return paint();
+  const hasWaited = page.live.waitsIn === page.command,
+    shown = seek(page.at);
+  if (hasWaited) page.live.waitsIn = page.command;
+  return shown;
+}
+
+export const liveMoves = {
+  jump,
+  back,
+  refresh,
+  on: forward,
+  to: seek,
+  start: () => seek(0),
+  end: () => seek(isPlanned() ? Infinity : Math.max(page.at, page.live.furthest)),
 };

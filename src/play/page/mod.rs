@@ -1,4 +1,21 @@
 //! The web page, in one file.
+//!
+//! Its scripts are ES modules. A browser loads none from a disk, so the page embeds their text, and
+//! `loader.js` gives each the name `page/NAME.js`. They are listed from the bottom up: none imports a
+//! later one. `main.js` says what each does.
+
+/// The start of the first module, before which a standalone page has its recording.
+pub(super) const FIRST_MODULE: &str = "<script type=\"text/plain\" data-module=\"dom.js\">";
+
+macro_rules! modules {
+    ($($name:literal)*) => {
+        concat!($(
+            "<script type=\"text/plain\" data-module=\"", $name, ".js\">",
+            include_str!(concat!($name, ".js")),
+            "</script>\n",
+        )*)
+    };
+}
 
 /// The self-contained HTML page. Without an embedded recording, it queries a server.
 pub const PAGE: &str = concat!(
@@ -6,20 +23,14 @@ pub const PAGE: &str = concat!(
     "<style>\n",
     include_str!("style.css"),
     include_str!("stage.css"),
-    "</style>\n<script>\n",
-    include_str!("values.js"),
-    include_str!("cards.js"),
-    include_str!("diagram.js"),
-    include_str!("steps.js"),
-    include_str!("timeline.js"),
-    include_str!("menu.js"),
-    include_str!("live.js"),
-    include_str!("live_view.js"),
-    include_str!("traffic.js"),
-    include_str!("arena.js"),
-    include_str!("board.js"),
-    include_str!("stage.js"),
-    include_str!("choices.js"),
-    include_str!("main.js"),
+    "</style>\n",
+    modules!(
+        "dom" "values" "state" "address" "server" "faces" "words" "properties" "controls" "cards"
+        "diagram" "bands" "steps" "advice" "live_view" "timeline" "menu" "traffic" "arena" "board"
+        "popup" "stage" "paint" "recording" "trace" "live" "navigation" "choices" "search" "files"
+        "input" "main"
+    ),
+    "<script>\n",
+    include_str!("loader.js"),
     "</script>\n"
 );

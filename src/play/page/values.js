@@ -1,145 +1,185 @@
-// Parses and formats values, as the protocol prints them.
+// Words and shortens values. They are trees, as `data/tree.rs` defines them.
 
-const $ = id => document.getElementById(id);
-// A string or a character. A long string is cut off by an ellipsis.
-const STRING = /"(?:[^"\\]|\\.)*(?:"|\\?…$)|'(?:[^'\\]|\\.)'/.source;
-// Like `replace` with a global pattern, but leaves strings alone.
-const replaceOutside = (text, pattern, replacement) => text.replace(new RegExp(`(${STRING})|${pattern.source}`, 'g'), (all, string, ...parts) => string ?? replacement(all, ...parts));
-// Like `split`, but not within strings. `Debug` escapes the null character.
-const splitOutside = (text, pattern) => replaceOutside(text, pattern, () => '\0').split('\0');
-// HTML would collapse the spaces in a string.
-const esc = text => String(text).replace(new RegExp(STRING, 'g'), string => string.replace(/ (?= )/g, '\u00a0')).replace(/[&<>"]/g, c => `&#${c.charCodeAt()};`);
-// Sets the content of an element, but keeps the elements in it, which may have the focus or be under the pointer.
-function patch(element, html) {
-  const update = (old, next) => {
-    const children = [...next.childNodes];
-    while (old.childNodes.length > children.length) old.lastChild.remove();
-    children.forEach((child, k) => {
-      const known = old.childNodes[k];
-      if (!known) return old.append(child);
-      if (known.isEqualNode(child)) return;
-      if (known.nodeName !== child.nodeName || !child.attributes) return known.replaceWith(child);
-      for (const name of known.getAttributeNames()) if (!child.hasAttribute(name)) known.removeAttribute(name);
-      for (const { name, value } of child.attributes) known.setAttribute(name, value);
-      update(known, child);
-    });
-  };
-  update(element, Object.assign(document.createElement('template'), { innerHTML: html }).content);
+import { esc } from 'page/dom.js';
+
+// The deepest level at which a long value starts to be folded.
+const MAX_DEPTH = 6;
+
+export const leaf = text => ({ kind: 'text', text: String(text), name: '', number: null });
+export const isSame = (one, other) =>
+  one === other || JSON.stringify(one) === JSON.stringify(other);
+
+const isWord = (value, text) => value.kind === 'word' && value.text === text;
+export const isStruct = value => value.kind === 'record' && !!value.fields[0]?.[0];
+export const isUnit = value => value.kind === 'record' && !value.name && !value.fields.length;
+export const isEmpty = value =>
+  isWord(value, 'None') || (value.items ?? value.entries)?.length === 0;
+
+// Returns the content of a record that has a name and one field without a name.
+const contentOf = ({ name, fields }) =>
+  name && fields?.length === 1 && !fields[0][0] ? fields[0][1] : undefined;
+
+// Removes `Some`, and a variant that repeats the name of its content.
+export function unwrapped(value) {
+  const content = contentOf(value);
+  if (!content) return value;
+  const isOptional = value.name === 'Some' && !isWord(content, 'None');
+  return isOptional || (content.kind === 'record' && content.name === value.name)
+    ? unwrapped(content)
+    : value;
 }
 
-const TOKEN = new RegExp(`${STRING}|\\w+|.`, 'gs'), OPENS = /^[([{]$/, CLOSES = /^[)\]}]$/;
-
-// Splits a text into tokens and bracketed groups. Each item of a group is again such a list.
-function groups(text) {
-  const stack = [{ items: [[]] }];
-  for (const token of text.match(TOKEN) ?? []) {
-    const group = stack.at(-1);
-    if (OPENS.test(token)) {
-      stack.push({ open: token, close: '', items: [[]] });
-      group.items.at(-1).push(stack.at(-1));
-    } else if (group.open && CLOSES.test(token)) stack.pop().close = token;
-    else if (group.open && token === ',') group.items.push([]);
-    else group.items.at(-1).push(token);
+// Returns the name of a value, and the record that has its fields. `Raft(Vote { … })` is a `Raft Vote`.
+export function opened(wrapped) {
+  const value = unwrapped(wrapped),
+    content = contentOf(value);
+  if (content && (isStruct(content) || opened(content).value !== content)) {
+    const inner = opened(content);
+    return { name: `${value.name} ${inner.name}`, value: inner.value };
   }
-  return stack[0].items[0];
+  return { name: value.kind === 'word' ? value.text : (value.name ?? ''), value };
 }
-// The inverse of `groups`. Below `depth`, all but the shortest groups become an ellipsis.
-function joined(parts, depth = Infinity) {
-  return parts.map(part => {
-    if (!part.open) return part;
-    const isWrapper = part.open === '(' && part.items.length === 1;
-    const inner = part.items.map(item => joined(item, isWrapper ? depth : depth - 1)).join(',');
-    const ellipsis = part.open === '[' && part.items.length > 1 ? `… ×${part.items.length}` : '…';
-    return part.open + (depth > 0 || inner.length < 4 ? inner : ellipsis) + part.close;
-  }).join('');
+
+// Returns what a message or a timer is called in a label.
+export function nameOf(value) {
+  const { name } = opened(value),
+    text = name || [...words(value, 1)];
+  return name || text.slice(0, 12).join('') + (text.length > 12 ? '…' : '');
 }
-// Folds the innermost groups until the text fits, but keeps the outermost ones.
-function folded(text, width) {
-  const parts = groups(text);
-  for (let depth = 6; depth && text.length > width; depth--) text = joined(parts, depth);
+
+// --- In words ---
+
+function fieldInWords([key, value], depth) {
+  if (key && isWord(value, 'true')) return key;
+  if (key && isWord(value, 'false')) return `not ${key}`;
+  const isImplied = key === '..' || key === unwrapped(value).name?.toLowerCase();
+  return key && !isImplied ? `${key} ${words(value, depth)}` : words(value, depth);
+}
+
+// Returns the words for each item of a collection or field of a record.
+function partsOf(value, depth) {
+  if (value.items) return value.items.map(item => words(item, depth));
+  if (value.entries) {
+    return value.entries.map(([key, item]) =>
+      key.kind === 'omitted' ? key.text : `${words(key)}: ${words(item, depth)}`,
+    );
+  }
+  return value.fields.map((field, k) => {
+    // The entry of a log starts with its term.
+    const number = !value.name && !k && contentOf(field[1]);
+    return number?.kind === 'number'
+      ? `${field[1].name.toLowerCase()} ${number.text}`
+      : fieldInWords(field, depth);
+  });
+}
+const BRACKETS = { record: '()', list: '[]', set: '{}', map: '{}' };
+
+// `Vote { term: 1, granted: true }` becomes `Vote(term 1, granted)`. Below `depth`, all but the
+// shortest parts become an ellipsis. A string is never changed.
+export function words(wrapped, depth = Infinity) {
+  const { name, value } = opened(wrapped);
+  if ('text' in value) return isWord(value, 'None') ? 'none' : value.text;
+
+  const parts = partsOf(value, contentOf(value) ? depth : depth - 1),
+    [open, close] = BRACKETS[value.kind];
+  const whole = parts.join(', '),
+    isCounted = value.kind !== 'record' && parts.length > 1;
+  return (
+    name +
+    open +
+    (depth > 0 || whole.length < 4 ? whole : isCounted ? `… ×${parts.length}` : '…') +
+    close
+  );
+}
+
+// Folds the innermost parts until the text fits, but keeps the outermost ones.
+export function folded(value, width) {
+  let text = words(value);
+  for (let depth = MAX_DEPTH; depth && text.length > width; depth--) text = words(value, depth);
   return text;
 }
-// Puts each item of a long group on its own line.
-function indented(parts, width, indent = '') {
-  return parts.map(part => {
-    const flat = joined([part]);
-    if (!part.open || indent.length + flat.length <= width) return flat;
-    if (part.items.length === 1) return part.open + indented(part.items[0], width, indent) + part.close;
-    const items = part.items.map(item => `${indent}  ${indented(item, width, indent + '  ').trim()}`);
-    return `${part.open}\n${items.join(',\n')}\n${indent}${part.close}`;
-  }).join('');
-}
-const block = (text, width = 48) => `<pre>${esc(indented(groups(text), width))}</pre>`;
 
-// `Vote { term: 1, granted: true }` has a name and fields, and a list has fields without names; anything else is
-// only a name. `Leader(Leader { … })` is unwrapped.
-function parse(text) {
-  text = text.replace(/^(\w+)\((\1\b.*)\)$/s, '$2');
-  const parts = groups(text), last = parts.pop(), name = joined(parts).trim();
-  if (!last?.close || !/^[\w:]*$/.test(name)) return { name: text, fields: [] };
-  const items = last.items.map(item => joined(item).trim()).filter(Boolean);
-  return { name, fields: items.map(item => /^(\w+): (.*)$/s.exec(item)?.slice(1) ?? ['', item]) };
-}
-const isTransitionSystem = () => view.nodes[0] === '';
-// Nodes print themselves as n0, n1, …, but real programs use their host names.
-const nodeName = (id, i) => !view.runs_programs && view.nodes[i] || id;
-const plain = text => replaceOutside(String(text), /\bn(\d+)\b/, nodeName);
-// Reasons already use node names, except inside vector clocks.
-const named = reason => replaceOutside(reason, /(?<=:)n(\d+)\b|\bn(\d+)(?=:\w)/, (all, i, k) => nodeName(all, i ?? k));
-// Named fields that are empty can be hidden. Zero does not count as empty.
-const isMissing = (key, value) => key && /^(None|\[\]|\{\})$/.test(value);
+// Like `folded`, but a long collection keeps its last items, which are the newest.
+export function latest(wrapped, width) {
+  const value = unwrapped(wrapped),
+    all = value.items ?? value.entries?.map(([key]) => key);
+  if (!all?.length || words(value).length <= width) return folded(value, width);
 
-const short = (value, width) => folded(plain(value.replace(/^Some\((.*)\)$/s, '$1')), width);
-
-// Like `short`, but a long list or map keeps its last items, which are the newest.
-function latest(value, width) {
-  const text = short(value, Infinity), [group, ...rest] = groups(text);
-  if (text.length <= width || rest.length || !group.open || group.open === '(') return folded(text, width);
-  const items = group.items.map(item => joined(item).trim()), kept = [items.pop()];
-  while (items.length && [...kept, items.at(-1)].join(', ').length < width - 12) kept.unshift(items.pop());
-  return group.open + [...items.length ? [items[0].startsWith('…') ? 'earlier ones' : `${items.length} more`] : [], ...kept].join(', ') + group.close;
+  let parts = partsOf(value, Infinity);
+  for (let depth = MAX_DEPTH; depth >= 0 && parts.at(-1).length > width; depth--)
+    parts = partsOf(value, depth);
+  const kept = [parts.pop()];
+  while (parts.length && [...kept, parts.at(-1)].join(', ').length < width - 12)
+    kept.unshift(parts.pop());
+  if (parts.length)
+    kept.unshift(all[0].kind === 'omitted' ? 'earlier ones' : `${parts.length} more`);
+  const [open, close] = BRACKETS[value.kind];
+  return open + kept.join(', ') + close;
 }
 
-// A ballot is a round and a node, `2.n1`; of anything larger only the number counts. A badge cannot stand for a string.
-function epochOf(value) {
-  const number = value?.match(/(?<![\w.])\d+/)?.[0];
-  if (number === undefined || new RegExp(STRING).test(value)) return;
-  const node = +number && /^\d+\.n(\d+)$/.exec(value)?.[1];
-  return { text: node ? plain(value) : number, hue: node ? 3 * number + +node : +number };
-}
-function epochIn(fields) {
-  for (const name of view.highlights.epochs) {
-    const epoch = epochOf(fields.find(([key]) => key === name)?.[1]);
-    if (epoch) return { ...epoch, name };
+// Returns the fields of a record in about `width` characters. Its collections are its payload, so
+// other fields give way first.
+export function contents(record, width) {
+  const isPayload = ([, value]) => (value.items ?? value.entries)?.length > 0;
+  const payload = record.fields.filter(isPayload),
+    whole = partsOf(record, Infinity).join(', ');
+  if (whole.length <= width) return whole;
+  if (!payload.length || !isStruct(record))
+    return folded({ ...record, name: '' }, width + 2).slice(1, -1);
+
+  const kept = payload.map(
+    ([key, value]) => `${key} ${latest(value, Math.max(20, width - key.length - 4))}`,
+  );
+  for (const field of record.fields.filter(it => !isPayload(it))) {
+    const text = fieldInWords(field);
+    if ([...kept, text].join(', ').length <= width) kept.push(text);
   }
+  return kept.join(', ');
 }
-const colour = epoch => `--c:var(--e${epoch?.hue ? (epoch.hue - 1) % 5 + 1 : 0})`;
-const badge = epoch => epoch ? `<span class="epoch" style="${colour(epoch)}">${esc(epoch.text)}</span>` : '';
 
-// Splits a message into its epoch, which is shown as a badge, and the remaining text.
-function brief(text) {
-  const { name, fields } = parse(text), epoch = epochIn(fields);
-  if (name && fields.length === 1 && !fields[0][0]) {
-    const inner = brief(fields[0][1]);
-    if (inner.epoch) return { epoch: inner.epoch, text: `${name}(${inner.text})` };
-  }
-  if (!epoch) return { text: plain(text) };
-  const rest = fields.filter(([key, value]) => key !== epoch.name || plain(value) !== epoch.text);
-  return { epoch, text: plain(rest.length ? `${name} { ${rest.map(field => field.join(': ')).join(', ')} }` : name) };
+// --- In full ---
+
+// Returns a value as Rust prints it, with each part of a long one on its own line.
+export function printed(value, width = Infinity, indent = '') {
+  if ('text' in value) return value.text;
+  const [open, close] = isStruct(value)
+    ? [`${value.name} { `, ' }']
+    : [(value.name ?? '') + BRACKETS[value.kind][0], BRACKETS[value.kind][1]];
+  const pairs =
+    value.fields ??
+    value.entries?.map(([key, item]) => [printed(key), item]) ??
+    value.items.map(item => ['', item]);
+  const parts = (...layout) =>
+    pairs.map(([key, item]) => (key && key !== '..' ? `${key}: ` : '') + printed(item, ...layout));
+
+  const flat = open + parts().join(', ') + close;
+  if (indent.length + flat.length <= width) return flat;
+  if (pairs.length === 1) return open + parts(width, indent)[0] + close;
+  const lines = parts(width, `${indent}  `).map(part => `${indent}  ${part}`);
+  return `${open.trimEnd()}\n${lines.join(',\n')}\n${indent}${close.trim()}`;
 }
-// Removes `Some`, and names the term of a log's entry.
-const withoutTypes = text => replaceOutside(replaceOutside(text, new RegExp(`\\bSome\\(((?:${STRING}|[^()"])*)\\)`), (_, value) => value),
-  /\(([A-Z]\w*)\((\d+)\), /, (_, name, number) => `(${name.toLowerCase()} ${number}, `);
-// Shortens a message of a protocol that has views. Its collections are its payload, so other fields give way first.
-function withPayload(text, width) {
-  const { name, fields } = parse(text), isPayload = ([, value]) => /^[[{]./.test(value) && value.length > 2;
-  if (text.length <= width || !name || !fields.every(([key]) => key) || !fields.some(isPayload)) return text;
-  const kept = fields.filter(isPayload).map(([key, value]) => `${key}: ${latest(value, Math.max(20, width - name.length - key.length - 8))}`);
-  for (const field of fields.filter(it => !isPayload(it))) if (`${name} { ${kept.join(', ')}, ${field.join(': ')} }`.length <= width) kept.push(field.join(': '));
-  return `${name} { ${kept.join(', ')} }`;
+export const block = (value, width = 48, heading = '') =>
+  `<pre>${esc(heading + printed(value, width))}</pre>`;
+
+// --- Epochs ---
+
+const leavesOf = value =>
+  'text' in value
+    ? [value]
+    : (value.items ?? value.entries?.flat() ?? value.fields.map(([, it]) => it)).flatMap(leavesOf);
+
+// Returns the badge for a term or a ballot. Of anything larger only the first number counts, and a
+// badge cannot stand for a string.
+export function epochOf(value) {
+  const leaves = value ? leavesOf(value) : [],
+    first = leaves.find(it => it.kind === 'number' || it.number);
+  if (!first || leaves.some(it => it.kind === 'literal')) return;
+  const number = first.number ?? first.text;
+  const isBallot = first === value && first.kind === 'ballot' && +number > 0;
+  return isBallot
+    ? { text: first.text, hue: 3 * number + first.node }
+    : { text: number, hue: +number };
 }
-// Returns a value as HTML, with its fields in a lighter style than its name.
-function styled(text, width) {
-  const [, name, fields] = /^(.*?)(\{ .*)?$/s.exec(folded(text, width));
-  return esc(name) + (fields ? `<i>${esc(fields)}</i>` : '');
-}
+export const colour = epoch => `--c:var(--e${epoch?.hue ? ((epoch.hue - 1) % 5) + 1 : 0})`;
+export const badge = epoch =>
+  epoch ? `<span class="epoch" style="${colour(epoch)}">${esc(epoch.text)}</span>` : '';
