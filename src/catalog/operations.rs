@@ -491,6 +491,13 @@ pub(crate) fn restore(
     file_name: &str,
 ) -> Result<(Counterexample, AnyScenario), FileError> {
     let mut file = parse(text, file_name, &*model.codec())?;
+    // A file may have been saved when `Named` still kept the underscores of a variant.
+    if let Some(bug) = &mut file.bug
+        && model.bug(bug).is_err()
+        && let Ok(renamed) = model.bug(&bug.replace('_', "-"))
+    {
+        *bug = renamed.name.to_string();
+    }
     let built = rebuild(model, &file, file_name, file.bug.as_deref())?;
     if !file.breaks_nothing() && built.acceptance_named(&file.invariant).is_none() {
         built

@@ -1,9 +1,11 @@
 //! Implements `Clone` with a `clone_from` that reuses the memory of each field. The derived one
 //! allocates, and the search of a transition system calls it for every successor.
 
-use proc_macro::{Delimiter, TokenStream, TokenTree};
+use proc_macro2::TokenStream;
+use quote::quote;
+use syn::{Attribute, Data, DataStruct, DeriveInput, Fields};
 
-use crate::compact::{Variant, is_punct};
+use crate::mentions;
 
 /// The collections whose `clone_from` keeps their memory.
 const REUSABLE: [&str; 4] = ["Vec", "VecDeque", "SmallSet", "String"];
@@ -13,42 +15,35 @@ const HARMLESS: [&str; 5] = ["doc", "derive", "serde", "allow", "non_exhaustive"
 
 /// Returns the `impl` for a plain struct with a named field of such a collection. Any other type
 /// derives `Clone`.
-pub(crate) fn by_field(item: TokenStream) -> Option<String> {
-    let item = Vec::from_iter(item);
-    let [.., keyword, TokenTree::Ident(name), body @ TokenTree::Group(group)] = &item[..] else {
+pub(crate) fn by_field(input: &DeriveInput) -> Option<TokenStream> {
+    let Data::Struct(DataStruct { fields: fields @ Fields::Named(_), .. }) = &input.data else {
         return None;
     };
-    if keyword.to_string() != "struct" || group.delimiter() != Delimiter::Brace {
-        return None;
-    }
-    let fields = Vec::from_iter(group.stream());
-    let is_reusable = |token: &TokenTree| matches!(token, TokenTree::Ident(word) if REUSABLE.contains(&&*word.to_string()));
-    if !fields.iter().any(is_reusable) || !is_plain(&item) || !is_plain(&fields) {
+    let is_plain = input.generics.params.is_empty()
+        && input.generics.where_clause.is_none()
+        && are_harmless(&input.attrs)
+        && fields.iter().all(|field| are_harmless(&field.attrs));
+    if !is_plain || !fields.iter().any(|field| mentions(&field.ty, &REUSABLE)) {
         return None;
     }
 
-    let variant = Variant::new("Self".to_string(), Some(body));
-    let clone = variant.with_fields("::core::clone::Clone::clone(&self.$)");
-    let clone_from =
-        variant.expand_fields("::core::clone::Clone::clone_from(&mut self.$, &__other.$);");
-    Some(format!(
-        "#[automatically_derived]
-        impl ::core::clone::Clone for {name} {{
+    let name = &input.ident;
+    let fields = Vec::from_iter(fields.members());
+    Some(quote! {
+        #[automatically_derived]
+        impl ::core::clone::Clone for #name {
             #[inline]
-            fn clone(&self) -> Self {{ {clone} }}
+            fn clone(&self) -> Self {
+                Self { #(#fields: ::core::clone::Clone::clone(&self.#fields)),* }
+            }
             #[inline]
-            fn clone_from(&mut self, __other: &Self) {{ {clone_from} }}
-        }}"
-    ))
+            fn clone_from(&mut self, __other: &Self) {
+                #(::core::clone::Clone::clone_from(&mut self.#fields, &__other.#fields);)*
+            }
+        }
+    })
 }
 
-/// Returns whether all attributes are harmless, and no `->` can be taken for a closing bracket.
-fn is_plain(tokens: &[TokenTree]) -> bool {
-    tokens.windows(2).all(|pair| match &pair[1] {
-        TokenTree::Group(attribute) if is_punct('#', &pair[0]) => {
-            let name = attribute.stream().into_iter().next();
-            name.is_some_and(|name| HARMLESS.contains(&&*name.to_string()))
-        }
-        token => !is_punct('-', token),
-    })
+fn are_harmless(attributes: &[Attribute]) -> bool {
+    attributes.iter().all(|attribute| HARMLESS.iter().any(|name| attribute.path().is_ident(name)))
 }

@@ -1,169 +1,100 @@
 //! Derives `splitbrain::Compact`. It needs only the names of variants and fields: the compiler
 //! infers their types.
 
-use proc_macro::{Delimiter, TokenStream, TokenTree};
+use proc_macro2::{Literal, TokenStream};
+use quote::{format_ident, quote};
+use syn::{Data, DeriveInput, Error, Fields, parse_quote};
 
-const TRAIT: &str = "::splitbrain::internal::compact::Compact";
-const WRITER: &str = "::splitbrain::internal::compact::BitWriter";
-const READER: &str = "::splitbrain::internal::compact::BitReader";
+/// A variant of an enum, or a whole struct: its path and its fields.
+type Variant<'a> = (TokenStream, &'a Fields);
 
-/// A variant of an enum, or a whole struct.
-pub(crate) struct Variant {
-    path: String,
-    /// The fields of a tuple are called `0`, `1`, …
-    fields: Vec<String>,
-}
-
-impl Variant {
-    pub(crate) fn new(path: String, body: Option<&TokenTree>) -> Variant {
-        let Some(TokenTree::Group(body)) = body else { return Variant { path, fields: vec![] } };
-        let name = |(index, field): (usize, Vec<TokenTree>)| match body.delimiter() {
-            // The name may be a keyword in this crate's edition, like `gen`.
-            Delimiter::Brace => {
-                let name = before(':', &field).last()?.to_string();
-                Some(format!("r#{}", name.trim_start_matches("r#")))
-            }
-            _ => Some(index.to_string()),
-        };
-        let fields = split_types(body.stream()).into_iter().enumerate().filter_map(name).collect();
-        Variant { path, fields }
-    }
-
-    /// Repeats the code for each field. `$` stands for the field's name, and `#` for its number.
-    pub(crate) fn expand_fields(&self, code: &str) -> String {
-        let fields = self.fields.iter().enumerate();
-        fields
-            .map(|(index, name)| code.replace('#', &index.to_string()).replace('$', name))
-            .collect()
-    }
-
-    /// The variant with this pattern or expression in each field.
-    pub(crate) fn with_fields(&self, value: &str) -> String {
-        format!("{} {{ {} }}", self.path, self.expand_fields(&format!("$: {value},")))
-    }
-}
-
-/// The `impl` for a struct or an enum that has no `where` clause.
-pub(crate) fn derive(item: TokenStream) -> Option<String> {
-    let item: Vec<TokenTree> = item.into_iter().filter(|token| !is_punct(';', token)).collect();
-    let find = |word: &str| item.iter().position(|token| token.to_string() == word);
-    let keyword = find("struct").or(find("enum")).filter(|_| find("where").is_none())?;
-    let (name, rest) = item[keyword + 1..].split_first()?;
-    let variants = match (find("enum"), rest.last()) {
-        (Some(_), Some(TokenTree::Group(body))) => variants(body.stream()),
-        (_, body) => vec![Variant::new("Self".to_string(), body)],
-    };
-
-    let mut parameters = String::new();
-    let mut arguments = String::new();
-    let mut bounds = String::new();
-    let generics = match rest {
-        [open, generics @ ..] if is_punct('<', open) => generics,
-        _ => &[],
-    };
-    for parameter in split_types(generics.to_vec()) {
-        let parameter = before('=', &parameter);
-        let argument = before(':', parameter).last()?;
-        parameters += &format!("{},", TokenStream::from_iter(parameter.to_vec()));
-        arguments += &format!("{argument},");
-        if parameter[0].to_string() != "const" {
-            bounds += &format!("{argument}: {TRAIT},");
+/// Returns the `impl` for a struct or an enum.
+pub(crate) fn derive(input: DeriveInput) -> syn::Result<TokenStream> {
+    let DeriveInput { ident: name, mut generics, data, .. } = input;
+    let variants: Vec<Variant<'_>> = match &data {
+        Data::Struct(data) => vec![(quote!(Self), &data.fields)],
+        Data::Enum(data) => Vec::from_iter(data.variants.iter().map(|variant| {
+            let name = &variant.ident;
+            (quote!(Self::#name), &variant.fields)
+        })),
+        Data::Union(_) => {
+            return Err(Error::new(name.span(), "only a struct or an enum can be `Compact`"));
         }
+    };
+
+    let module = quote!(::splitbrain::internal::compact);
+    for parameter in Vec::from_iter(generics.type_params().map(|it| it.ident.clone())) {
+        generics.make_where_clause().predicates.push(parse_quote!(#parameter: #module::Compact));
     }
-    let methods = methods(&variants);
-    Some(format!(
-        "#[automatically_derived]
-        impl<{parameters}> {TRAIT} for {name}<{arguments}> where {bounds} {{ {methods} }}"
-    ))
+    let (parameters, arguments, bounds) = generics.split_for_impl();
+    let methods = methods(&variants, &module);
+    Ok(quote! {
+        #[automatically_derived]
+        impl #parameters #module::Compact for #name #arguments #bounds { #methods }
+    })
 }
 
-fn methods(variants: &[Variant]) -> String {
-    let width = variants.len().next_power_of_two().ilog2();
-    let (mut write, mut read, mut read_over, mut reset) =
-        <(String, String, String, String)>::default();
-    let mut tags = String::new();
-    for (tag, variant) in variants.iter().enumerate() {
-        let own = variant.with_fields("__own#");
-        let other = variant.with_fields("__other#");
-        let fields =
-            variant.expand_fields(&format!("__bits = {TRAIT}::write_bits(__own#, __bits);"));
-        write += &format!("{own} => {{ {fields} }}");
+fn methods(variants: &[Variant<'_>], module: &TokenStream) -> TokenStream {
+    let compact = quote!(#module::Compact);
+    let width = Literal::u32_unsuffixed(variants.len().next_power_of_two().ilog2());
+    let [mut tags, mut write, mut read, mut read_over, mut reset] = <[TokenStream; 5]>::default();
+    for (tag, (path, fields)) in variants.iter().enumerate() {
+        let tag = Literal::usize_unsuffixed(tag);
+        let members = Vec::from_iter(fields.members());
+        let [own, other] = ["__own", "__other"].map(|prefix| {
+            Vec::from_iter((0..members.len()).map(|index| format_ident!("{prefix}{index}")))
+        });
+        let own_pattern = quote!(#path { #(#members: #own),* });
+
         // Apart from the fields, this match needs no branch.
-        tags += &format!("{} {{ .. }} => {tag},", variant.path);
-        let new = variant.with_fields(&format!("{TRAIT}::read_bits(__bits)"));
-        read += &format!("{tag} => {new},");
-        let fields = variant.expand_fields(&format!("{TRAIT}::read_over(__own#, __bits);"));
-        read_over += &format!("({tag}, {own}) => {{ __bits.take({width}); {fields} }}");
-        let fields = variant.expand_fields(&format!("{TRAIT}::reset_to(__own#, __other#);"));
-        reset += &format!("({own}, {other}) => {{ {fields} }}");
+        tags.extend(quote!(#path { .. } => #tag,));
+        write.extend(quote!(#own_pattern => { #(__bits = #compact::write_bits(#own, __bits);)* }));
+        read.extend(quote!(#tag => #path { #(#members: #compact::read_bits(__bits)),* },));
+        read_over.extend(quote! {
+            (#tag, #own_pattern) => { __bits.take(#width); #(#compact::read_over(#own, __bits);)* }
+        });
+        reset.extend(quote! {
+            (#own_pattern, #path { #(#members: #other),* }) => {
+                #(#compact::reset_to(#own, #other);)*
+            }
+        });
     }
-    format!(
-        "#[inline]
-        fn write_bits<'a>(&self, mut __bits: {WRITER}<'a>) -> {WRITER}<'a> {{
-            __bits = __bits.put(match self {{ {tags} _ => 0 }}, {width});
-            match self {{ {write} _ => {{}} }}
+    quote! {
+        #[inline]
+        fn write_bits<'__a>(
+            &self,
+            mut __bits: #module::BitWriter<'__a>,
+        ) -> #module::BitWriter<'__a> {
+            __bits = __bits.put(match self { #tags _ => 0 }, #width);
+            match self { #write _ => {} }
             __bits
-        }}
+        }
         #[inline]
-        fn read_bits(__bits: &mut {READER}<'_>) -> Self {{
-            match __bits.take({width}) {{
-                {read}
-                _ => ::core::unreachable!(\"no variant has this tag\")
-            }}
-        }}
+        fn read_bits(__bits: &mut #module::BitReader<'_>) -> Self {
+            match __bits.take(#width) {
+                #read
+                _ => ::core::unreachable!("no variant has this tag")
+            }
+        }
         #[inline]
-        fn read_over(&mut self, __bits: &mut {READER}<'_>) {{
-            if !::core::mem::needs_drop::<Self>() {{
-                return *self = {TRAIT}::read_bits(__bits);
-            }}
-            match (__bits.peek({width}), self) {{
-                {read_over}
-                (_, __own) => *__own = {TRAIT}::read_bits(__bits)
-            }}
-        }}
+        fn read_over(&mut self, __bits: &mut #module::BitReader<'_>) {
+            if !::core::mem::needs_drop::<Self>() {
+                return *self = #compact::read_bits(__bits);
+            }
+            match (__bits.peek(#width), self) {
+                #read_over
+                (_, __own) => *__own = #compact::read_bits(__bits)
+            }
+        }
         #[inline]
-        fn reset_to(&mut self, __other: &Self) {{
-            if !::core::mem::needs_drop::<Self>() {{
+        fn reset_to(&mut self, __other: &Self) {
+            if !::core::mem::needs_drop::<Self>() {
                 return *self = ::core::clone::Clone::clone(__other);
-            }}
-            match (self, __other) {{
-                {reset}
+            }
+            match (self, __other) {
+                #reset
                 (__own, _) => *__own = ::core::clone::Clone::clone(__other)
-            }}
-        }}"
-    )
-}
-
-fn variants(body: TokenStream) -> Vec<Variant> {
-    let body: Vec<TokenTree> = body.into_iter().collect();
-    let variant = |tokens: &[TokenTree]| {
-        let name = tokens.iter().position(|token| matches!(token, TokenTree::Ident(_)))?;
-        Some(Variant::new(format!("Self::{}", tokens[name]), tokens.get(name + 1)))
-    };
-    body.split(|token| is_punct(',', token)).filter_map(variant).collect()
-}
-
-/// Splits a list at the commas that stand outside `<…>`. A `>` that closes nothing ends it.
-pub(crate) fn split_types(tokens: impl IntoIterator<Item = TokenTree>) -> Vec<Vec<TokenTree>> {
-    let mut parts = Vec::new();
-    let mut part = Vec::new();
-    let mut depth = 0;
-    for token in tokens {
-        depth += i32::from(is_punct('<', &token)) - i32::from(is_punct('>', &token));
-        match depth {
-            ..0 => break,
-            0 if is_punct(',', &token) => parts.push(std::mem::take(&mut part)),
-            _ => part.push(token),
+            }
         }
     }
-    parts.extend((!part.is_empty()).then_some(part));
-    parts
-}
-
-fn before(ch: char, tokens: &[TokenTree]) -> &[TokenTree] {
-    tokens.split(|token| is_punct(ch, token)).next().unwrap_or(tokens)
-}
-
-pub(crate) fn is_punct(ch: char, token: &TokenTree) -> bool {
-    matches!(token, TokenTree::Punct(punct) if punct.as_char() == ch)
 }

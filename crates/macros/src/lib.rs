@@ -1,11 +1,15 @@
-//! The `#[data]` attribute, re-exported as `splitbrain::data`. It uses no Rust parser, so it
-//! compiles quickly.
+//! The `#[data]` attribute, re-exported as `splitbrain::data`.
 
 mod clone;
 mod compact;
 mod hash_tables;
+mod named;
 
-use proc_macro::{TokenStream, TokenTree};
+use proc_macro2::{TokenStream, TokenTree};
+use quote::{ToTokens, quote};
+use syn::parse::Parser;
+use syn::punctuated::Punctuated;
+use syn::{DeriveInput, Error, Path, Token};
 
 /// Derives what every type of a protocol needs: `Clone`, `PartialEq`, `Eq`, `PartialOrd`, `Ord`,
 /// `Hash` and `Debug`.
@@ -30,142 +34,69 @@ use proc_macro::{TokenStream, TokenTree};
 /// }
 /// ```
 #[proc_macro_attribute]
-pub fn data(args: TokenStream, item: TokenStream) -> TokenStream {
-    let mut derived = String::from(
-        "::core::cmp::PartialEq, ::core::cmp::Eq, ::core::cmp::PartialOrd, ::core::cmp::Ord, \
-         ::core::hash::Hash, ::core::fmt::Debug",
-    );
-    let clone = clone::by_field(item.clone());
-    if clone.is_none() {
-        derived.insert_str(0, "::core::clone::Clone, ");
-    }
-    let mut serde_attr = "";
-    let mut names = String::new();
-    for word in args {
-        match word {
-            TokenTree::Ident(name) if name.to_string() == "Named" => match named(item.clone()) {
-                Some(code) => names = code,
-                None => {
-                    return compile_error(
-                        "only a fieldless enum without discriminants can be `Named`",
-                        item,
-                    );
-                }
-            },
-            TokenTree::Ident(name) if name.to_string() == "Saved" => {
-                derived += ", ::splitbrain::serde::Serialize, ::splitbrain::serde::Deserialize";
-                serde_attr = "#[serde(crate = \"::splitbrain::serde\")]";
-            }
-            TokenTree::Ident(name) if name.to_string() == "Compact" => {
-                derived += ", ::splitbrain::internal::compact::Compact";
-            }
-            TokenTree::Ident(name) => derived += &format!(", {name}"),
-            TokenTree::Punct(comma) if comma.as_char() == ',' => {}
-            other => {
-                let message =
-                    format!("`{other}` is not a trait; write #[data(Copy, Default, Saved)]");
-                return compile_error(&message, item);
-            }
+pub fn data(
+    args: proc_macro::TokenStream,
+    item: proc_macro::TokenStream,
+) -> proc_macro::TokenStream {
+    let item = TokenStream::from(item);
+    // The item stays after an error, so that its uses cause no further ones.
+    let with_item = |error: Error| TokenStream::from_iter([error.to_compile_error(), item.clone()]);
+    expand(args.into(), &item).unwrap_or_else(with_item).into()
+}
+
+fn expand(args: TokenStream, item: &TokenStream) -> syn::Result<TokenStream> {
+    let input: DeriveInput = syn::parse2(item.clone())?;
+    let traits = Punctuated::<Path, Token![,]>::parse_terminated.parse2(args).map_err(|error| {
+        Error::new(error.span(), "expected a list of traits, such as #[data(Copy, Default, Saved)]")
+    })?;
+    let has = |name: &str| traits.iter().any(|path| path.is_ident(name));
+
+    let clone = clone::by_field(&input);
+    let derived_clone = clone.is_none().then(|| quote!(::core::clone::Clone,));
+    let derived = traits.iter().filter(|path| !path.is_ident("Named")).map(|path| {
+        if path.is_ident("Saved") {
+            quote!(::splitbrain::serde::Serialize, ::splitbrain::serde::Deserialize)
+        } else if path.is_ident("Compact") {
+            quote!(::splitbrain::internal::compact::Compact)
+        } else {
+            path.to_token_stream()
         }
-    }
-    let rename = if serde_attr.is_empty() || names.is_empty() {
-        ""
-    } else {
-        "#[serde(rename_all = \"kebab-case\")]"
-    };
-    let mut output: TokenStream =
-        format!("#[derive({derived})] {serde_attr} {rename}").parse().expect("attributes");
-    output.extend(item.clone());
-    output.extend(hash_tables::advice(item));
-    output.extend(clone.map(|code| code.parse::<TokenStream>().expect("an impl")));
-    output.extend(names.parse::<TokenStream>().expect("an impl"));
-    output
+    });
+
+    let names = has("Named").then(|| named::items(&input)).transpose()?;
+    let rename = has("Named").then(|| quote!(rename_all = "kebab-case"));
+    let serde = has("Saved").then(|| quote!(#[serde(crate = "::splitbrain::serde", #rename)]));
+    let advice = hash_tables::advice(&input);
+    Ok(quote! {
+        #[derive(
+            #derived_clone ::core::cmp::PartialEq, ::core::cmp::Eq, ::core::cmp::PartialOrd,
+            ::core::cmp::Ord, ::core::hash::Hash, ::core::fmt::Debug, #(#derived),*
+        )]
+        #serde
+        #item
+        #advice
+        #clone
+        #names
+    })
 }
 
 /// What `#[data(Compact)]` derives.
 #[doc(hidden)]
 #[proc_macro_derive(Compact)]
-pub fn derive_compact(item: TokenStream) -> TokenStream {
-    let message = "only a struct or an enum without a `where` clause can be `Compact`";
-    match compact::derive(item) {
-        Some(code) => code.parse().expect("an impl"),
-        None => compile_error(message, TokenStream::new()),
-    }
+pub fn derive_compact(item: proc_macro::TokenStream) -> proc_macro::TokenStream {
+    syn::parse(item).and_then(compact::derive).unwrap_or_else(Error::into_compile_error).into()
 }
 
-fn compile_error(message: &str, item: TokenStream) -> TokenStream {
-    let mut error: TokenStream =
-        format!("::core::compile_error!({message:?});").parse().expect("Rust");
-    error.extend(item);
-    error
+/// Returns whether one of the `names` occurs anywhere in `code`.
+fn mentions(code: &impl ToTokens, names: &[&str]) -> bool {
+    code.to_token_stream().into_iter().any(|token| match token {
+        TokenTree::Group(group) => mentions(&group.stream(), names),
+        TokenTree::Ident(word) => names.iter().any(|name| word == name),
+        TokenTree::Punct(_) | TokenTree::Literal(_) => false,
+    })
 }
 
-/// Generates the `Named` items, or returns `None` if the item is not a fieldless enum.
-fn named(item: TokenStream) -> Option<String> {
-    let mut item = item.into_iter().skip_while(|token| token.to_string() != "enum").skip(1);
-    let ty = item.next()?;
-    let body = item.next()?;
-    let TokenTree::Group(body) = body else { return None };
-    let mut all = String::new();
-    let mut names = String::new();
-    let mut count = 0;
-    // The `#[cfg]` attributes of the next variant, and an item for each variant that has any.
-    let (mut conditions, mut conditional) = (String::new(), String::new());
-    let mut tokens = body.stream().into_iter();
-    while let Some(token) = tokens.next() {
-        match token {
-            // An attribute, such as a comment.
-            TokenTree::Punct(punct) if punct.as_char() == '#' => {
-                let TokenTree::Group(attribute) = tokens.next()? else { return None };
-                if attribute.stream().into_iter().next()?.to_string() == "cfg" {
-                    conditions += &format!("#{attribute} ");
-                }
-            }
-            TokenTree::Ident(variant) => {
-                let variant = variant.to_string();
-                let name = kebab_case(&variant);
-                let cfg = std::mem::take(&mut conditions);
-                all += &format!("{cfg}{ty}::{variant}, ");
-                names += &format!("{cfg}{ty}::{variant} => {name:?}, ");
-                if cfg.is_empty() {
-                    count += 1;
-                } else {
-                    conditional += &format!("{cfg}(), ");
-                }
-                let is_bare = tokens.next().is_none_or(|next| next.to_string() == ",");
-                is_bare.then_some(())?;
-            }
-            _ => return None,
-        }
-    }
-    let count = match conditional.is_empty() {
-        true => count.to_string(),
-        false => format!("{count} + <[()]>::len(&[{conditional}])"),
-    };
-    Some(format!(
-        "impl {ty} {{
-            /// All variants, in declaration order.
-            pub const ALL: [{ty}; {count}] = [{all}];
-
-            /// Returns the name used on the command line and in files.
-            pub const fn name(self) -> &'static str {{ match self {{ {names} }} }}
-
-            /// Returns the variant with the given name.
-            pub fn named(name: &str) -> ::core::option::Option<{ty}> {{
-                {ty}::ALL.into_iter().find(|one| one.name() == name)
-            }}
-        }}"
-    ))
-}
-
-/// `ForgotVote` as `forgot-vote`.
-fn kebab_case(variant: &str) -> String {
-    let mut name = String::new();
-    for ch in variant.chars() {
-        if ch.is_uppercase() && !name.is_empty() {
-            name.push('-');
-        }
-        name.extend(ch.to_lowercase());
-    }
-    name
+/// Returns whether an attribute is a `#[cfg]`. An attribute macro also sees what that disables.
+fn is_condition(attribute: &syn::Attribute) -> bool {
+    attribute.path().is_ident("cfg")
 }
