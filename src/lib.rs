@@ -117,6 +117,7 @@
 //! | [`invariants`] | reuse standard conditions, from agreement to linearizability |
 //! | [`settings`] | bound timers, and give nodes clocks |
 //! | [`simulate`] | choose the faults and workload of a simulation, or write a fault plan |
+//! | [`strategies`] | describe random inputs with proptest |
 //! | [`explore`] | set the limits of an exploration, and read its statistics |
 //! | [`adapters`] | check the code of another crate |
 //! | [`conformance`] | validate the logs of a real system, and generate tests for it |
@@ -228,6 +229,16 @@ pub use scenario::temporal::Temporal;
 pub use scenario::verdict::{Evidence, Omission, Verdict};
 pub use scenario::{Clocks, InvalidScenario, Scenario, To, Waypoint};
 pub use util::errors::ParseError;
+
+/// The prelude of [`proptest`], for the strategy of [`RandomInputs`]: `use splitbrain::strategies::*`.
+///
+/// Strings, such as `any::<String>()` and the pattern `"[a-z]{1,3}"`, need a parser of regular
+/// expressions, which would slow down every first build. To enable them, add `proptest = "1"` below
+/// splitbrain in your `Cargo.toml`.
+pub mod strategies {
+    pub use crate::protocol::random_inputs::any;
+    pub use proptest::prelude::*;
+}
 
 /// Adapters for checking the code of another crate as a protocol.
 ///

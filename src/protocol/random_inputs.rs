@@ -2,7 +2,8 @@
 
 use std::fmt::{self, Debug};
 
-use proptest::strategy::{Strategy, ValueTree};
+use proptest::arbitrary::Arbitrary;
+use proptest::strategy::{BoxedStrategy, Strategy, ValueTree};
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
 
 use crate::protocol::{ClientId, NodeId};
@@ -15,11 +16,11 @@ type Source<I> = Box<dyn Fn(ClientId, u32, &mut TestRunner) -> InputTree<I>>;
 
 /// The inputs that simulated clients sample; see [`Protocol::random_inputs`](crate::Protocol::random_inputs).
 ///
-/// Any [`Strategy`] will do. The crate is available as [`splitbrain::proptest`](crate::proptest), so you
-/// need no dependency of your own.
+/// Any [`Strategy`] will do. [`splitbrain::strategies`](crate::strategies) has the usual ones, so you need
+/// no dependency of your own, except for strings.
 ///
 /// ```
-/// use splitbrain::proptest::prelude::*;
+/// use splitbrain::strategies::*;
 /// use splitbrain::{NodeId, RandomInputs};
 ///
 /// let payloads = RandomInputs::new(prop::collection::vec(any::<u8>(), 0..200)).to([NodeId(0)]);
@@ -39,18 +40,18 @@ pub struct RandomInputs<I> {
 impl<I: Debug + 'static> RandomInputs<I> {
     /// Samples each input from `strategy`. It goes to a random node that accepts it. An input that no
     /// node accepts is replaced by another.
-    pub fn new(strategy: impl Strategy<Value = I> + 'static) -> RandomInputs<I> {
-        RandomInputs::of(Box::new(move |_, _, runner| new_tree(&strategy, runner)))
+    pub fn new(strategy: impl StrategyOf<I> + 'static) -> RandomInputs<I> {
+        RandomInputs::of(Box::new(move |_, _, runner| strategy.input_tree(runner)))
     }
 
     /// Like [`new`](Self::new), with a strategy for each client and each number of a request, from 0.
     /// Use this if inputs must differ from each other, or if an answer must name its request.
     pub fn numbered<S>(strategy: impl Fn(ClientId, u32) -> S + 'static) -> RandomInputs<I>
     where
-        S: Strategy<Value = I> + 'static,
+        S: StrategyOf<I> + 'static,
     {
         RandomInputs::of(Box::new(move |client, number, runner| {
-            new_tree(&strategy(client, number), runner)
+            strategy(client, number).input_tree(runner)
         }))
     }
 
@@ -120,11 +121,47 @@ impl<I: Debug + 'static> RandomInputs<I> {
     }
 }
 
-fn new_tree<S: Strategy + 'static>(strategy: &S, runner: &mut TestRunner) -> InputTree<S::Value> {
-    match strategy.new_tree(runner) {
-        Ok(tree) => Box::new(tree),
-        Err(why) => panic!("the strategy of `random_inputs` gives no value: {why}"),
+/// Every [`Strategy`] whose values are of type `I`. It exists only for its error message.
+#[diagnostic::on_unimplemented(
+    message = "`{Self}` is not a proptest strategy for `{I}`",
+    note = "for strings and patterns, add `proptest = \"1\"` below splitbrain in your Cargo.toml"
+)]
+pub trait StrategyOf<I> {
+    #[doc(hidden)]
+    fn input_tree(&self, runner: &mut TestRunner) -> InputTree<I>;
+}
+
+#[diagnostic::do_not_recommend]
+impl<I, S: Strategy<Value = I> + 'static> StrategyOf<I> for S {
+    fn input_tree(&self, runner: &mut TestRunner) -> InputTree<I> {
+        match self.new_tree(runner) {
+            Ok(tree) => Box::new(tree),
+            Err(why) => panic!("the strategy of `random_inputs` gives no value: {why}"),
+        }
     }
+}
+
+/// Every type that is [`Arbitrary`]. It exists only for its error message.
+#[diagnostic::on_unimplemented(
+    message = "`{Self}` does not implement proptest's `Arbitrary`",
+    note = "for `String` and other types of `std`, add `proptest = \"1\"` below splitbrain in your Cargo.toml"
+)]
+pub trait HasStrategy: Sized {
+    #[doc(hidden)]
+    fn strategy() -> BoxedStrategy<Self>;
+}
+
+#[diagnostic::do_not_recommend]
+impl<A: Arbitrary + 'static> HasStrategy for A {
+    fn strategy() -> BoxedStrategy<A> {
+        A::arbitrary().boxed()
+    }
+}
+
+/// Returns the strategy for all values of a type, as [`proptest::arbitrary::any`] does.
+// With an associated type as its result, the compiler would report that instead of our message.
+pub fn any<A: HasStrategy>() -> BoxedStrategy<A> {
+    A::strategy()
 }
 
 struct Converted<I, O> {

@@ -20,7 +20,7 @@ use crate::simulate::plan::time_scale::Scale;
 use crate::simulate::plan::workload::{Arrivals, Keys, Workload};
 use crate::simulate::plan::{ClockError, Fault, Plan, TimedFault};
 use crate::util::lists::SharedSort;
-use crate::util::random::{below, between, chance, exponential};
+use crate::util::random::{Purpose, below, between, chance, exponential, stream};
 
 /// The mean times between the requests of a client, in milliseconds. Each run samples one.
 const THINK_TIMES: [u64; 8] = [2, 10, 50, 200, 500, 1_000, 2_000, 4_000];
@@ -516,7 +516,10 @@ impl Strategy for PlanStrategy {
     type Value = Plan;
 
     fn new_tree(&self, runner: &mut TestRunner) -> NewTree<Self> {
-        Ok(PlanTree::new(self.sample(runner.rng())))
+        // The runner's own generator would tie us to proptest's version of rand, which changes in
+        // minor releases.
+        let seed = proptest::num::u64::ANY.new_tree(runner)?.current();
+        Ok(PlanTree::new(self.sample(&mut stream(seed, 0, Purpose::Plan))))
     }
 }
 

@@ -210,6 +210,26 @@ fn a_hash_table_says_what_to_write() {
 }
 
 #[test]
+fn a_strategy_for_strings_says_what_to_add() {
+    let errors = |strategy: &str| {
+        compile_errors(&format!(
+            "use splitbrain::{{strategies::*, *}};
+            pub fn inputs() -> RandomInputs<String> {{ RandomInputs::{strategy} }}
+            pub fn numbers() -> impl Strategy<Value = u8> {{ any::<u8>() }}"
+        ))
+    };
+    for strategy in [
+        "new(any::<String>())",
+        "new(any::<(u8, String)>().prop_map(|pair| pair.1))",
+        r#"new("[a-z]{1,3}")"#,
+        r#"numbered(|_, _| "[a-z]{1,3}")"#,
+    ] {
+        line_with(&errors(strategy), r#"add `proptest = "1"`"#);
+    }
+    assert_eq!(errors("new(any::<char>().prop_map(String::from))"), "");
+}
+
+#[test]
 fn a_long_trace_prints_its_end() {
     let few = Invariant::<Slip>::node("few", "Few messages are sent.", |_, _, node| {
         if node.state[60] == 0 { Ok(()) } else { violated("there are many") }
