@@ -77,26 +77,31 @@ fn number_after(text: &str, name: &str) -> Option<u64> {
 }
 
 /// Returns the least memory left in any of the process's control groups or their ancestors, given
-/// the text of `/proc/self/cgroup`. The page cache does not count as used.
+/// the text of `/proc/self/cgroup`. The page cache does not count as used, except for shared memory
+/// and tmpfs, which the kernel cannot drop.
 fn cgroup_headroom(root: &Path, groups: &str) -> Option<u64> {
     let min = |line: &str| {
         let mut parts = line.splitn(3, ':').skip(1);
         let controllers = parts.next()?;
         let group = parts.next()?;
-        let (folder, limit, used) = match controllers {
-            "" => (root.to_path_buf(), "memory.max", "anon "),
+        let (folder, limits, used): (_, &[&str], _) = match controllers {
+            // Above `memory.high`, the kernel throttles the process until it nearly stands still.
+            "" => (root.to_path_buf(), &["memory.max", "memory.high"], ["anon ", "shmem "]),
             _ if controllers.split(',').any(|one| one == "memory") => {
-                (root.join("memory"), "memory.limit_in_bytes", "total_rss ")
+                (root.join("memory"), &["memory.limit_in_bytes"], ["total_rss ", "total_shmem "])
             }
             _ => return None,
         };
         // Inside a container the group may be there under a shorter path, or as the root itself.
         let ancestors = Path::new(group.trim_start_matches('/')).ancestors();
         let left = ancestors.filter_map(|group| {
-            let group = folder.join(group);
-            let limit: u64 = read_to_string(group.join(limit)).ok()?.trim().parse().ok()?;
-            let counts = read_to_string(group.join("memory.stat")).unwrap_or_default();
-            Some(limit.saturating_sub(number_after(&counts, used).unwrap_or(0)))
+            let read = |file| read_to_string(folder.join(group).join(file)).unwrap_or_default();
+            let counts = read("memory.stat");
+            // In version 1, this is the limit of an ancestor, even of one that a container cannot see.
+            let inherited = number_after(&counts, "hierarchical_memory_limit ");
+            let own = limits.iter().filter_map(|file| read(file).trim().parse().ok());
+            let used: u64 = used.iter().filter_map(|name| number_after(&counts, name)).sum();
+            Some(own.chain(inherited).min()?.saturating_sub(used))
         });
         left.min()
     };
@@ -122,7 +127,17 @@ mod tests {
         write("a.slice/b.service/memory.stat", "anon 900\nfile 8000\n");
         write("memory/memory.limit_in_bytes", "700\n");
         write("memory/memory.stat", "rss 50\ntotal_rss 100\n");
+        write("high/memory.max", "max\n");
+        write("high/memory.high", "3000\n");
+        write("shared/memory.max", "3000\n");
+        write("shared/memory.high", "max\n");
+        write("shared/memory.stat", "anon 100\nfile 2500\nshmem_thp 1\nshmem 2000\n");
+        write("memory/inner/memory.limit_in_bytes", "9223372036854771712\n");
+        write("memory/inner/memory.stat", "hierarchical_memory_limit 500\ntotal_shmem 20\n");
         for (groups, left) in [
+            ("0::/high\n", Some(3_000)),
+            ("0::/shared\n", Some(900)),
+            ("4:memory:/inner\n", Some(480)),
             ("0::/a.slice/b.service\n", Some(4_000)),
             ("0::/\n", None),
             // A container sees the host's path to its group.

@@ -48,8 +48,13 @@ pub fn cores() -> usize {
 
 /// Returns the number of processes that share the machine: 1, except under cargo-nextest.
 pub(super) fn test_processes() -> usize {
+    // People also export the second variable as a setting, so it does not show that nextest is running.
+    if std::env::var_os("NEXTEST").is_none() {
+        return 1;
+    }
+    // nextest sets it to a number since 0.9.130. Its default is a process for each core.
     let count = std::env::var("NEXTEST_TEST_THREADS").unwrap_or_default();
-    count.parse().map_or(1, NonZeroUsize::get)
+    count.parse().or_else(|_| std::thread::available_parallelism()).map_or(1, NonZeroUsize::get)
 }
 
 /// Makes another process count toward memory limits, until this is dropped.

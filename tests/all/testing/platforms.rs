@@ -71,19 +71,28 @@ fn a_disabled_variant_has_no_name() {
 
 #[test]
 fn the_processes_of_nextest_share_the_memory_and_the_cores() {
-    let limits = |processes| {
+    let limits = |is_nextest: bool, processes| {
         let work = || panic!("\nlimits {} {}", memory::allowed().unwrap(), memory::cores());
-        let (_, printed) = in_limited_child("-c 0", &[("NEXTEST_TEST_THREADS", processes)], work)?;
+        let variables = [("NEXTEST_TEST_THREADS", processes), ("NEXTEST", "1")];
+        let variables = &variables[..if is_nextest { 2 } else { 1 }];
+        let (_, printed) = in_limited_child("-c 0", variables, work)?;
         let numbers = line_with(&printed, "limits ").split(' ').skip(1);
         Some(Vec::from_iter(numbers.map(|number| number.parse::<u64>().unwrap())))
     };
-    let (Some(alone), Some(shared)) = (limits("1"), limits("1024")) else { return };
+    let (Some(alone), Some(shared)) = (limits(true, "1"), limits(true, "1024")) else { return };
     // Each limit includes what its process already uses.
     assert!(
         shared[0] < alone[0] / 1_024 + (100 << 20) && shared[0] < alone[0],
         "{alone:?} {shared:?}"
     );
     assert_eq!(shared[1], 1);
+
+    // An older nextest does not give the number, and by default starts a process for each core.
+    assert_eq!(limits(true, "").unwrap()[1], 1);
+
+    // Outside nextest, the variable is only a setting that the user has exported.
+    let exported = limits(false, "1024").unwrap();
+    assert!(exported[0] > alone[0] / 4 && exported[1] == alone[1], "{alone:?} {exported:?}");
 }
 
 #[test]
@@ -98,7 +107,7 @@ fn a_draft_that_keeps_growing_ends_at_the_default_memory_limit() {
             line_with(&verdict.to_string(), "out of memory");
         }
     };
-    let variables = [("NEXTEST_TEST_THREADS", &*processes)];
+    let variables = [("NEXTEST", "1"), ("NEXTEST_TEST_THREADS", &*processes)];
     let Some((code, printed)) = in_limited_child("-c 0", &variables, work) else { return };
     assert_eq!(code, Some(0), "{printed}");
 }

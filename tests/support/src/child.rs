@@ -32,6 +32,7 @@ pub fn in_limited_child(
         .env(MARK, "1");
     // The printed commands of a child are run in the default shell, even if Git Bash has started the test.
     child.env_remove("MSYSTEM").env_remove("SPLITBRAIN_FOUND").env_remove("RUST_BACKTRACE");
+    child.env_remove("NEXTEST");
     child.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
     let output = child.envs(variables.iter().copied()).spawn().unwrap().output_in_time().unwrap();
     let printed = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
