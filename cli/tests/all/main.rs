@@ -13,6 +13,7 @@ mod disk;
 mod docs;
 mod exit_codes;
 mod flags;
+mod http;
 mod invalid_models;
 mod isolation;
 mod large;
