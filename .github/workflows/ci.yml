@@ -3,6 +3,7 @@ name: CI
 on:
   push:
     branches: [main]
+    tags: ["v*"]
   pull_request:
   schedule:
     - cron: "0 3 * * 1"
@@ -79,15 +80,17 @@ jobs:
       - uses: mamba-org/setup-micromamba@v3
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
       - run: .ci/programs playground
-      - uses: actions/upload-pages-artifact@v4
+      - uses: actions/upload-pages-artifact@v5
         with:
           path: target/site
 
   # Publishes the lessons and the playground. The repository's Pages must use GitHub Actions as their source.
   site:
-    if: github.event_name == 'push'
+    if: github.event_name == 'push' && github.ref_type == 'branch'
     needs: [run, playground]
     runs-on: ubuntu-24.04
+    # Pages refuses a deployment while another is in progress.
+    concurrency: pages
     permissions:
       pages: write
       id-token: write
@@ -96,7 +99,43 @@ jobs:
       url: ${{ steps.deploy.outputs.page_url }}
     steps:
       - id: deploy
-        uses: actions/deploy-pages@v4
+        uses: actions/deploy-pages@v5
+
+  # The archive and the wheel of a tagged version.
+  package:
+    if: github.event_name == 'push' && github.ref_type == 'tag'
+    runs-on: ubuntu-24.04
+    # The program needs the glibc with which it is built, and Debian 12 has an older one than the runner.
+    container: rust:1.95.0-bookworm
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v7
+      - uses: mamba-org/setup-micromamba@v3
+      - run: |
+          git config --global --add safe.directory "$PWD"
+          apt-get update
+          apt-get install -y --no-install-recommends python3-venv
+      - run: packaging/build
+      - uses: actions/upload-artifact@v7
+        with:
+          name: dist
+          path: target/dist
+
+  # A job of its own, so that no build script has a token that can write.
+  release:
+    needs: [run, readme, playground, package]
+    runs-on: ubuntu-24.04
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/download-artifact@v8
+        with:
+          name: dist
+          path: dist
+      - run: gh release create "$GITHUB_REF_NAME" dist/* --verify-tag --notes "See CHANGELOG.md."
+        env:
+          GH_REPO: ${{ github.repository }}
+          GH_TOKEN: ${{ github.token }}
 
   programs:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
