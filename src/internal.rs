@@ -18,6 +18,8 @@ pub use crate::scenario::audit::{
 };
 pub use crate::scenario::document::{DocumentHost, DocumentReplica, hosted_documents};
 pub use crate::scenario::failure::signed_error;
+pub use crate::util::random::{GOLDEN_GAMMA, splitmix_finalizer};
+pub use crate::util::words::pluralize;
 
 // For the command line, `check-raft` and the grader.
 #[cfg(feature = "catalog")]
@@ -35,6 +37,7 @@ pub use crate::simulate::ignored::IgnoredBound;
 pub use crate::system::explicit;
 pub use crate::testing::profile::profile_advice;
 pub use crate::testing::watch::LimitWatcher;
+pub use crate::util::markup::escape_markup;
 pub use crate::util::names::choose_among;
 pub use crate::util::words::{count, escape_controls, invisible_character, printable, quantity};
 pub use crate::util::{columns, exact, shell};

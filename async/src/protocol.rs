@@ -306,7 +306,7 @@ fn describe_bounds(
     crash_points: bool,
     is_seeded: bool,
 ) -> String {
-    let at_most = |n, noun| format!("at most {n} {noun}{}", if n == 1 { "" } else { "s" });
+    let at_most = |n, noun| format!("at most {}", splitbrain::internal::pluralize(n, noun));
     let mut parts = vec!["one order of tasks and `select!` branches".to_string()];
     if orders > 0 {
         let deviations = at_most(orders, "departure");

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use splitbrain::Span;
 use splitbrain::engine::Choices;
+use splitbrain::internal::{GOLDEN_GAMMA, splitmix_finalizer};
 
 use crate::budget;
 use crate::deviations::{Deviation, MAX_LISTED};
@@ -87,10 +88,7 @@ pub(crate) struct Schedule {
 
 /// The output function of splitmix64.
 pub(crate) fn mix(value: u64) -> u64 {
-    let z = value.wrapping_mul(0x9e37_79b9_7f4a_7c15);
-    let z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-    let z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-    z ^ (z >> 31)
+    splitmix_finalizer(value.wrapping_mul(GOLDEN_GAMMA))
 }
 
 impl Schedule {

@@ -16,7 +16,7 @@ use crate::announced::AnnouncedPlan;
 use crate::arguments::ResourceLimits;
 use crate::campaign_file::CampaignFile;
 use crate::print::metrics::format_virtual_time;
-use crate::print::{count, format_bytes, format_estimate, format_tries, quantity};
+use crate::print::{count, format_bytes, format_estimate, quantity};
 use crate::session::{CliError, to_stderr};
 
 #[expect(clippy::disallowed_types, reason = "the one clock: limits and progress, never a verdict")]
@@ -542,7 +542,7 @@ fn format_progress(
             faults,
             shown: _,
         } => {
-            let s = if faults == 1 { "" } else { "s" };
+            let kinds = quantity(faults as u64, "kind");
             let left = of.filter(|of| (1..*of).contains(&runs)).map_or(String::new(), |of| {
                 let seconds = elapsed.as_secs_f64() / runs as f64 * (of - runs) as f64;
                 format!(", about {} left", format_wait(seconds as u64))
@@ -562,14 +562,14 @@ fn format_progress(
             };
             format!(
                 "{}{of} runs{failed}{left}, {} steps/s, {}{target_time} of virtual time, \
-                 {reached} of {goals} goals, {faults} kind{s} of fault, {speed}{memory}, {seconds} s",
+                 {reached} of {goals} goals, {kinds} of fault, {speed}{memory}, {seconds} s",
                 count(runs),
                 rate(steps),
                 format_virtual_time(virtual_time.as_micros())
             )
         }
         Progress::Shrinking { tries, steps } => {
-            let tries = format_tries(tries);
+            let tries = quantity(tries, "try");
             let steps = quantity(steps as u64, "step");
             format!("shrinking, {tries}, down to {steps}, {seconds} s")
         }
@@ -578,12 +578,7 @@ fn format_progress(
 
 /// Formats a duration as the value of a flag.
 fn format_duration(time: Duration) -> String {
-    match (time.as_millis(), time.as_secs()) {
-        (millis, _) if millis % 1_000 > 0 => format!("{millis}ms"),
-        (_, seconds) if seconds % 3_600 == 0 => format!("{}h", seconds / 3_600),
-        (_, seconds) if seconds % 60 == 0 => format!("{}m", seconds / 60),
-        (_, seconds) => format!("{seconds}s"),
-    }
+    humantime::format_duration(time).to_string().replace(' ', "")
 }
 
 #[cfg(test)]

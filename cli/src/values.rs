@@ -39,14 +39,12 @@ pub(crate) fn month_warning(text: &str) -> Option<String> {
     })
 }
 
-/// Parses a size: `512M`, `8G`. A bare number means bytes, and K is 1,024.
+/// Parses a positive size: `512M`, `1.5G`. A bare number means bytes, and K is 1,024.
 pub(crate) fn bytes(text: &str) -> Result<u64, String> {
-    const UNITS: &[(&str, u64)] =
-        &[("K", 1 << 10), ("M", 1 << 20), ("G", 1 << 30), ("T", 1 << 40), ("", 1)];
-    let short = text.trim_end_matches("iB").trim_end_matches('B').to_uppercase();
-    let bytes =
-        with_unit(&short, UNITS).ok_or("write a whole number and a unit, such as 512M or 8G")?;
-    Ok(bytes)
+    match parse_size::Config::new().with_binary().parse_size(text) {
+        Ok(0) | Err(_) => Err("write a positive number and a unit, such as 512M or 1.5G".into()),
+        Ok(bytes) => Ok(bytes),
+    }
 }
 
 /// Parses a seed: `7`, `1_000` or `0xDEADBEEF`.
@@ -68,16 +66,6 @@ pub(crate) fn fingerprint(text: &str) -> Result<Fingerprint, String> {
 /// Parses the name of a fault plan preset.
 pub(crate) fn preset(text: &str) -> Result<Preset, String> {
     Ok(text.parse()?)
-}
-
-/// Parses a positive integer and multiplies it by its unit. Returns `None` on bad syntax or
-/// overflow.
-fn with_unit(text: &str, units: &[(&str, u64)]) -> Option<u64> {
-    let digits = text.chars().take_while(char::is_ascii_digit).count();
-    let (number, unit) = text.split_at(digits);
-    let number: u64 = number.parse().ok().filter(|&number| number > 0)?;
-    let (_, scale) = units.iter().find(|(name, _)| *name == unit)?;
-    number.checked_mul(*scale)
 }
 
 #[cfg(test)]
@@ -107,10 +95,19 @@ mod tests {
 
     #[test]
     fn sizes_have_a_unit_or_count_bytes() {
-        for (text, expected) in [("8G", 8 << 30), ("512MiB", 512 << 20), ("1k", 1024), ("9", 9)] {
+        for (text, expected) in [
+            ("8G", 8 << 30),
+            ("512MiB", 512 << 20),
+            ("1k", 1024),
+            ("9", 9),
+            ("1.5G", 1_536 << 20),
+            ("2GB", 2 << 30),
+            ("1T", 1 << 40),
+            ("7B", 7),
+        ] {
             assert_eq!(bytes(text), Ok(expected), "{text}");
         }
-        for text in ["", "G", "0G", "8X", "1.5G", "99999999999T"] {
+        for text in ["", "G", "0G", "8X", "-1G", "1,5G", "99999999999T"] {
             assert!(bytes(text).is_err(), "{text}");
         }
     }

@@ -132,7 +132,7 @@ impl<K: Value, V: Value> Agreement<K, V> {
 }
 
 /// Returns the plural of a regular English noun.
-fn plural(noun: &str) -> String {
+pub fn plural(noun: &str) -> String {
     let before_y = noun.strip_suffix('y').filter(|stem| !stem.ends_with(['a', 'e', 'o', 'u']));
     match before_y {
         Some(stem) => format!("{stem}ies"),

@@ -123,6 +123,8 @@ mod table;
 mod validity;
 
 pub use agreement::Agreement;
+#[doc(hidden)]
+pub use agreement::plural;
 pub use causal_order::CausalOrder;
 pub use durability::Durability;
 pub use happened_before::HappenedBefore;

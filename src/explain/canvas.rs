@@ -4,6 +4,7 @@ use std::fmt::Write;
 
 use crate::explain::rendered::StepKind;
 use crate::util::columns;
+use crate::util::markup::escape_markup;
 
 /// The style sheet, light and dark, matching the `play` page. Epoch colours also differ in
 /// lightness, for print and for colour-blind readers (after Okabe and Ito, "Color Universal
@@ -99,7 +100,7 @@ impl Canvas {
     pub(super) fn text(&mut self, at: Point, anchor: Anchor, class: &str, text: &str) {
         let Point { x, y } = at;
         let anchor = anchor.name();
-        let (spaces, text) = (spaces(text), escaped(text));
+        let (spaces, text) = (spaces(text), escape_markup(text));
         self.element(format_args!(
             "<text x=\"{x:.1}\" y=\"{y:.1}\" text-anchor=\"{anchor}\" class=\"{class}\"{spaces}>\
              {text}</text>"
@@ -112,8 +113,8 @@ impl Canvas {
         let anchor = anchor.name();
         let gap = if action.is_empty() || effect.is_empty() { "" } else { " " };
         let spaces = spaces(&format!("{action}{effect}"));
-        let action = escaped(action);
-        let effect = escaped(effect);
+        let action = escape_markup(action);
+        let effect = escape_markup(effect);
         self.element(format_args!(
             "<text x=\"{x:.1}\" y=\"{y:.1}\" text-anchor=\"{anchor}\"{spaces}>{action}{gap}\
              <tspan class=\"came\">{effect}</tspan></text>"
@@ -192,7 +193,7 @@ impl Canvas {
 
     /// Groups the elements that `draw` adds under a tooltip.
     pub(super) fn with_tooltip(&mut self, title: &str, draw: impl FnOnce(&mut Canvas)) {
-        self.element(format_args!("<g><title>{}</title>", escaped(title)));
+        self.element(format_args!("<g><title>{}</title>", escape_markup(title)));
         draw(self);
         self.element(format_args!("</g>"));
     }
@@ -204,8 +205,8 @@ impl Canvas {
 
     /// Returns the document. `title` and `description` are for screen readers.
     pub(super) fn finish(self, width: f64, height: f64, title: &str, description: &str) -> String {
-        let title = escaped(title);
-        let description = escaped(description);
+        let title = escape_markup(title);
+        let description = escape_markup(description);
         format!(
             "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"{width:.0}\" \
              height=\"{height:.0}\" viewBox=\"0 0 {width:.0} {height:.0}\" role=\"img\" \
@@ -241,37 +242,4 @@ pub(super) fn width_of(text: &str, size: f64) -> f64 {
 /// Estimates how many columns fit into `width`.
 pub(super) fn chars_in(width: f64, size: f64) -> usize {
     (width / (size * 0.56)).max(4.0) as usize
-}
-
-/// Escapes `text` as XML character data, replacing characters that XML forbids (section 2.2).
-pub(super) fn escaped(text: &str) -> String {
-    let mut safe = String::with_capacity(text.len());
-    for character in text.chars() {
-        match character {
-            '&' => safe.push_str("&amp;"),
-            '<' => safe.push_str("&lt;"),
-            '>' => safe.push_str("&gt;"),
-            '"' => safe.push_str("&quot;"),
-            '\t' | '\n' | '\r' | ' '..='\u{d7ff}' | '\u{e000}'..='\u{fffd}' => safe.push(character),
-            '\u{10000}'.. => safe.push(character),
-            _ => safe.push('\u{fffd}'),
-        }
-    }
-    safe
-}
-
-#[cfg(test)]
-mod tests {
-    use crate::explain::canvas::escaped;
-
-    #[test]
-    fn any_text_is_escaped_to_valid_xml() {
-        for (text, expected) in [
-            ("Map { <a & \"b\"> }", "Map { &lt;a &amp; &quot;b&quot;&gt; }"),
-            ("nul \u{0} bell \u{7} end", "nul \u{fffd} bell \u{fffd} end"),
-            ("→ \u{1F600} \u{ffff}", "→ \u{1F600} \u{fffd}"),
-        ] {
-            assert_eq!(escaped(text), expected);
-        }
-    }
 }

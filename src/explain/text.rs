@@ -4,11 +4,12 @@ use crate::explain::change::Part;
 use crate::explain::ending::Footer;
 use crate::explain::notation::Notation;
 use crate::explain::rendered::{Ending, RenderedStep, RenderedTrace, StepKind};
-use crate::explain::text_row::{Style, TextRow};
+use crate::explain::text_row::TextRow;
 use crate::util::changes::Diff;
 use crate::util::columns::{self, folded, wrap};
 use crate::util::scan::head;
 use crate::util::shape::Shape;
+use crate::util::style::Style;
 
 /// The page width. Only large clusters exceed it.
 const PAGE_WIDTH: usize = 100;

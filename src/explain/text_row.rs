@@ -1,34 +1,8 @@
 //! A line of a diagram in a terminal.
 
 use crate::util::columns::{glyphs, width};
+use crate::util::style::Style;
 use crate::util::words::escape_controls;
-
-/// The style of a character in coloured output.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Style {
-    Plain,
-    Faint,
-    Bold,
-    Message,
-    Timer,
-    Input,
-    Fault,
-}
-
-impl Style {
-    /// Returns the parameters of its ANSI escape sequence (ECMA-48, "SGR").
-    fn code(self) -> &'static str {
-        match self {
-            Style::Plain => "0",
-            Style::Faint => "0;2",
-            Style::Bold => "0;1",
-            Style::Message => "0;36",
-            Style::Timer => "0;33",
-            Style::Input => "0;32",
-            Style::Fault => "0;1;31",
-        }
-    }
-}
 
 /// One line of output, which can be written at any column.
 #[derive(Clone, Default)]
@@ -73,7 +47,7 @@ impl TextRow {
                 Cell::Blank => page.push(' '),
                 Cell::Glyph(glyph, style) => {
                     if colour && *style != current {
-                        page.push_str(&format!("\u{1b}[{}m", style.code()));
+                        page.push_str(style.sequence());
                         current = *style;
                     }
                     page.push_str(glyph);
@@ -82,7 +56,7 @@ impl TextRow {
             }
         }
         if current != Style::Plain {
-            page.push_str("\u{1b}[0m");
+            page.push_str(Style::Plain.sequence());
         }
         page.push('\n');
     }

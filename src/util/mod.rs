@@ -4,8 +4,8 @@
 //! - `parallel`: runs work on several threads; `random`: reproducible sampling.
 //! - `scan`: finds the literals and ids in `Debug` output; `shape`: parses it; `changes`: compares two
 //!   such values.
-//! - `columns`: the width of text in a terminal, and wrapping.
-//! - `names`, `words`, `shell`: suggestions, plurals and quoting for messages.
+//! - `columns`: the width of text in a terminal, and wrapping; `style`: its colours.
+//! - `names`, `words`, `shell`: suggestions, plurals and quoting for messages; `markup`: escaping for HTML and XML.
 //! - `errors`: what the error types share.
 //! - `function_id`: identifies a user's function across processes.
 //! - `exact`: large integers in JSON; `folder`: folders that survive a power failure.
@@ -18,6 +18,7 @@ pub(crate) mod folder;
 pub(crate) mod function_id;
 pub(crate) mod graph;
 pub(crate) mod lists;
+pub(crate) mod markup;
 pub(crate) mod names;
 pub(crate) mod offset_index;
 pub(crate) mod parallel;
@@ -25,6 +26,7 @@ pub(crate) mod random;
 pub(crate) mod scan;
 pub(crate) mod shape;
 pub mod shell;
+pub(crate) mod style;
 pub(crate) mod vec_map;
 pub(crate) mod words;
 

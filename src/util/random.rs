@@ -1,4 +1,4 @@
-//! Integer sampling from ChaCha8 streams, with the same results on every machine.
+//! Integer sampling from ChaCha8 streams, and hashes of integers, with the same results on every machine.
 
 use std::convert::Infallible;
 
@@ -32,15 +32,30 @@ pub(crate) fn stream(seed: u64, run: u64, purpose: Purpose) -> ChaCha8Rng {
     stream
 }
 
-/// Combines two numbers into one that looks random, with the finalizer of SplitMix64.
+/// The increment of SplitMix64: 2^64 divided by the golden ratio.
+pub const GOLDEN_GAMMA: u64 = 0x9e37_79b9_7f4a_7c15;
+
+/// The finalizer of SplitMix64. Saved traces and seeds depend on it, so it must never change.
+#[inline]
+pub fn splitmix_finalizer(mut bits: u64) -> u64 {
+    bits = (bits ^ (bits >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+    bits = (bits ^ (bits >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
+    bits ^ (bits >> 31)
+}
+
+/// Combines two numbers into one that looks random.
 pub(crate) fn mix(state: u64, value: u64) -> u64 {
-    let scramble = |mut bits: u64| {
-        bits = bits.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        bits = (bits ^ (bits >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        bits = (bits ^ (bits >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        bits ^ (bits >> 31)
-    };
+    let scramble = |bits: u64| splitmix_finalizer(bits.wrapping_add(GOLDEN_GAMMA));
     scramble(scramble(state) ^ value)
+}
+
+/// The start of a digest: the offset basis of FNV-1a.
+pub(crate) const EMPTY_DIGEST: u64 = 0xcbf2_9ce4_8422_2325;
+
+/// Extends a digest with one more part, as FNV-1a does. Saved campaigns depend on it.
+#[inline]
+pub(crate) fn chain_digest(digest: u64, part: u64) -> u64 {
+    (digest ^ part).wrapping_mul(0x0100_0000_01b3)
 }
 
 /// A buffered stream that can skip values cheaply. It yields the same values as the stream itself.

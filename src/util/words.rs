@@ -2,11 +2,14 @@
 
 use std::fmt::Display;
 
-/// Formats a count with its noun: `1 step`, `2 steps`.
-pub(crate) fn pluralize(number: impl Display, noun: &str) -> String {
+use splitbrain_invariants::plural;
+
+use crate::util::random::{EMPTY_DIGEST, chain_digest};
+
+/// Formats a count with its noun: `1 step`, `2 entries`.
+pub fn pluralize(number: impl Display, noun: &str) -> String {
     let number = number.to_string();
-    let s = if number == "1" { "" } else { "s" };
-    format!("{number} {noun}{s}")
+    if number == "1" { format!("1 {noun}") } else { format!("{number} {}", plural(noun)) }
 }
 
 /// Formats a number with thousands separators: `1,234,567`.
@@ -50,8 +53,7 @@ pub fn invisible_character(text: &str, offset: usize) -> String {
 
 /// Returns a hash that is the same in every build: FNV-1a.
 pub(crate) fn stable_hash(text: &str) -> u64 {
-    let fnv = |hash: u64, byte| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3);
-    text.bytes().fold(0xcbf2_9ce4_8422_2325, fnv)
+    text.bytes().map(u64::from).fold(EMPTY_DIGEST, chain_digest)
 }
 
 /// Escapes the control characters in a program's output, so that no terminal interprets them.

@@ -9,7 +9,7 @@ use splitbrain::{Evidence, Omission, Verdict, Violation};
 use splitbrain_histories::transactions::{Finding, Findings, Level, Listing, Transactions};
 
 use super::linearize::{heading, process_json};
-use super::{Page, count, pluralize, quantity};
+use super::{Page, count, quantity};
 
 /// A history and the results of checking it.
 pub(crate) struct IsolationReport {
@@ -181,7 +181,7 @@ impl IsolationReport {
         let mut parts = format!(
             "{} of {} on {}",
             quantity(self.history.listings().len() as u64, "transaction"),
-            pluralize(self.processes(), "process", "processes"),
+            quantity(self.processes() as u64, "process"),
             quantity(self.history.keys() as u64, "key")
         );
         for (outcome, label) in [

@@ -10,7 +10,7 @@ use splitbrain_histories::objects::{
 use splitbrain_histories::record::Process;
 
 use super::timeline::{Bar, render};
-use super::{Page, Tone, count, pluralize, quantity};
+use super::{Page, Tone, count, quantity};
 
 /// The maximum width of the picture.
 const MAX_WIDTH: usize = 96;
@@ -275,7 +275,7 @@ fn states(candidates: &[PossibleState]) -> Vec<String> {
 fn describe_extent(result: &Checked) -> String {
     let analysis = &result.looked;
     let mut parts = quantity(result.operations as u64, "operation");
-    parts.push_str(&format!(" of {}", pluralize(analysis.processes, "process", "processes")));
+    parts.push_str(&format!(" of {}", quantity(analysis.processes as u64, "process")));
     if let Some(keys) = analysis.keys {
         parts.push_str(&format!(" on {}", quantity(keys as u64, "key")));
     }

@@ -53,11 +53,6 @@ impl Style<'_> {
     }
 }
 
-/// Formats a count with a noun whose plural may be irregular.
-fn pluralize(number: usize, singular: &str, plural: &str) -> String {
-    format!("{} {}", count(number as u64), if number == 1 { singular } else { plural })
-}
-
 /// Prints the invariants that were checked, unless the report `omits_invariants`, and the parameters.
 ///
 /// Parameters at their defaults need `--details`. A model has one list for all its scenarios and
@@ -133,11 +128,6 @@ pub(crate) fn format_estimate(number: u64) -> String {
         Some((name, scale)) => format!("{} {name}", count(number / scale)),
         None => number.to_string(),
     }
-}
-
-/// Formats a number of tries.
-pub(crate) fn format_tries(number: u64) -> String {
-    if number == 1 { "1 try".to_string() } else { format!("{} tries", count(number)) }
 }
 
 /// Formats a size in the largest binary unit that suits it.

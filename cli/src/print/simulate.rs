@@ -9,7 +9,7 @@ use splitbrain_summary::{RunCounts, fault_kinds};
 
 use super::command::Command;
 use super::metrics::metrics;
-use super::{Page, Printer, Style, count, counterexample, format_tries, quantity, system};
+use super::{Page, Printer, Style, count, counterexample, quantity, system};
 
 /// The number of lines that are printed of a fault plan.
 const PLAN_LINES: usize = 8;
@@ -142,7 +142,7 @@ fn print_failure(page: &mut Page, failure: &FailureReport, context: &Context<'_>
     let Some(found) = counterexample.filter(|_| style.details) else { return };
     if !failure.stages.is_empty() {
         let stages = counterexample::stages(&failure.stages);
-        page.row("shrunk", &format!("{stages}; {}", format_tries(failure.tries)));
+        page.row("shrunk", &format!("{stages}; {}", quantity(failure.tries, "try")));
     }
     counterexample::search_bounds(page, found);
     if let Some(shrunk) = found.plan.as_ref().filter(|shrunk| **shrunk != failure.plan) {

@@ -2,6 +2,8 @@
 
 use std::ops::Range;
 
+use splitbrain::internal::pluralize;
+
 use crate::contents::Contents;
 use crate::files::Change;
 use crate::payload::{WIDTH, raw};
@@ -44,7 +46,7 @@ pub(crate) fn lost_sectors(path: &str, ranges: &[Range<usize>], length: Option<u
 }
 
 fn size(bytes: usize) -> String {
-    format!("{bytes} byte{}", if bytes == 1 { "" } else { "s" })
+    pluralize(bytes, "byte")
 }
 
 fn extent(offset: usize, length: usize) -> String {

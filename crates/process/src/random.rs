@@ -1,5 +1,7 @@
 //! Random numbers from a seed.
 
+use splitbrain::internal::{GOLDEN_GAMMA, splitmix_finalizer};
+
 /// The SplitMix64 generator. Saved traces depend on its output, so it must never change.
 #[derive(Default)]
 pub(crate) struct Random(u64);
@@ -10,10 +12,8 @@ impl Random {
     }
 
     pub fn next(&mut self) -> u64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mixed = (self.0 ^ self.0 >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        let mixed = (mixed ^ mixed >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);
-        mixed ^ mixed >> 31
+        self.0 = self.0.wrapping_add(GOLDEN_GAMMA);
+        splitmix_finalizer(self.0)
     }
 
     pub fn below(&mut self, n: usize) -> usize {

@@ -1,6 +1,7 @@
 //! The layout of a report.
 
 use crate::util::columns::{left_aligned, width, wrap_words};
+use crate::util::style::Style;
 use crate::util::words::printable;
 
 /// The width of a page.
@@ -65,14 +66,14 @@ impl Page {
 
     /// Returns `text` highlighted, if the page has colours.
     pub fn paint(&self, tone: Tone, text: &str) -> String {
-        let code = match tone {
-            Tone::Good => "1;32",
-            Tone::Bad => "1;31",
-            Tone::Unsure => "1;33",
-            Tone::Plain => "1",
+        let style = match tone {
+            Tone::Good => Style::Pass,
+            Tone::Bad => Style::Fault,
+            Tone::Unsure => Style::Inconclusive,
+            Tone::Plain => Style::Bold,
         };
         let text = printable(text);
-        if self.colour { format!("\u{1b}[{code}m{text}\u{1b}[0m") } else { text }
+        if self.colour { [style.sequence(), &text, Style::Plain.sequence()].concat() } else { text }
     }
 
     /// Appends a line.

@@ -3,8 +3,9 @@
 
 use crate::explain::folds::is_idle_tick;
 use crate::explain::rendered::{RenderedStep, RenderedTrace, StepKind};
-use crate::explain::text_row::{Style, TextRow};
+use crate::explain::text_row::TextRow;
 use crate::util::columns::width;
+use crate::util::style::Style;
 
 /// The columns between two names, which is the length of the shortest arrow.
 const GAP: usize = 2;

@@ -8,12 +8,13 @@ use crate::explain::folds::Fold;
 use crate::explain::label::StepLabel;
 use crate::explain::notation::abbreviate;
 use crate::explain::rendered::{Ending, RenderedStep, RenderedTrace, StepKind};
-use crate::explain::text_row::{Style, TextRow};
+use crate::explain::text_row::TextRow;
 use crate::protocol::asides::Aside;
 use crate::scenario::InvariantKind;
 use crate::util::columns;
 use crate::util::lists::SharedSort;
 use crate::util::scan::split_after;
+use crate::util::style::Style;
 use crate::util::words::{escape_controls, pluralize};
 
 /// The numbers of rows up to which a trace is short, and from which it is long. The shorter a trace,

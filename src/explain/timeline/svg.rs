@@ -2,9 +2,10 @@
 
 use super::text::seconds;
 use super::{Row, RowKind, Timeline};
-use crate::explain::canvas::{Anchor, Canvas, Point, chars_in, escaped, width_of};
+use crate::explain::canvas::{Anchor, Canvas, Point, chars_in, width_of};
 use crate::explain::rendered::{RenderedTrace, StepKind};
 use crate::util::columns::wrap;
+use crate::util::markup::escape_markup;
 
 const FONT_SIZE: f64 = 15.0;
 const LINE_HEIGHT: f64 = 24.0;
@@ -118,12 +119,15 @@ impl Timeline {
     /// and the steps of `trace`, can be unfolded below it.
     pub fn to_html(&self, trace: &RenderedTrace) -> String {
         let section = |title: &str, text: &str| {
-            format!("<details><summary>{title}</summary><pre>{}</pre></details>\n", escaped(text))
+            format!(
+                "<details><summary>{title}</summary><pre>{}</pre></details>\n",
+                escape_markup(text)
+            )
         };
         format!(
             "<!doctype html>\n<meta charset=\"utf-8\">\n\
              <meta name=\"color-scheme\" content=\"light dark\">\n<title>{}</title>\n{}{}{}",
-            escaped(&self.frame.title()),
+            escape_markup(&self.frame.title()),
             self.summary().to_svg(),
             section("All rows", &self.to_diagram()),
             section("Step by step", &trace.steps_in_words().join("\n"))

@@ -304,11 +304,7 @@ impl Layout {
 #[inline]
 fn mix128(value: u64) -> u128 {
     // The finalizer of SplitMix64, applied twice for each half with different constants.
-    let finalize = |mut value: u64| {
-        value = (value ^ value >> 30).wrapping_mul(0xBF58_476D_1CE4_E5B9);
-        value = (value ^ value >> 27).wrapping_mul(0x94D0_49BB_1331_11EB);
-        value ^ value >> 31
-    };
+    use crate::util::random::splitmix_finalizer as finalize;
     let low = finalize(finalize(value ^ 0x9E37_79B9_7F4A_7C15).wrapping_add(0xA076_1D64_78BD_642F));
     let high =
         finalize(finalize(value ^ 0xE703_7ED1_A0B4_28DB).wrapping_add(0x8EBC_6AF0_9C88_C6E3));

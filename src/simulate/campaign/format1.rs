@@ -160,7 +160,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::simulate::campaign::totals::chain_digest;
+    use crate::util::random::chain_digest;
 
     #[test]
     fn reserved_marks_become_fields_and_the_salts_are_undone() {

@@ -55,7 +55,7 @@ use crate::simulate::campaign::runner::{KnownRun, Round, RunCost, Runner, sample
 use crate::simulate::campaign::sampler::{PacedRuns, RunKey, Sampler};
 use crate::simulate::campaign::sequel::Sequel;
 use crate::simulate::campaign::state::CampaignState;
-use crate::simulate::campaign::totals::{CampaignTotals, Resumed, chain_digest};
+use crate::simulate::campaign::totals::{CampaignTotals, Resumed};
 use crate::simulate::plan::Plan;
 use crate::simulate::plan::injectable::not_injected;
 use crate::simulate::plan::preset::Plans;
@@ -69,6 +69,7 @@ use crate::system::CheckedBy;
 use crate::system::untested::{checked_monitors, missed_by_livelock, qualify};
 use crate::system::untyped::numbered_cluster::RecordLevel;
 use crate::system::untyped::{AnyProtocol, AnyScenario, AnyStep, ConvertSteps};
+use crate::util::random::chain_digest;
 use crate::util::words::{pluralize, to_strings};
 
 /// The settings of a campaign: a series of simulated runs.

@@ -15,7 +15,6 @@ use crate::simulate::campaign::determinism::run_twice;
 use crate::simulate::campaign::entry::Entry;
 use crate::simulate::campaign::kinds::WriteFile;
 use crate::simulate::campaign::sampler::{PACED_PER_TIMED, PacedRuns, RunId, RunKey, Sampler};
-use crate::simulate::campaign::totals::chain_digest;
 use crate::simulate::campaign::undecided::MAX_UNDECIDED;
 use crate::simulate::campaign::{Campaign, Failure};
 use crate::simulate::counts::raise;
@@ -34,6 +33,7 @@ use crate::system::Unaccepted;
 use crate::system::replay::{prefix, replay};
 use crate::system::untyped::AnyScenario;
 use crate::system::untyped::numbered_cluster::{Listener, RecordLevel};
+use crate::util::random::chain_digest;
 
 /// A run that has ended at the known violation `name`.
 #[derive(Clone, Debug)]

@@ -16,9 +16,10 @@ use crate::simulate::campaign::kinds::{FailureKinds, WriteFile};
 use crate::simulate::campaign::runner::{Round, Runner};
 use crate::simulate::campaign::sampler::Sampler;
 use crate::simulate::campaign::state::CampaignState;
-use crate::simulate::campaign::totals::{CampaignTotals, Resumed, capture_in, chain_digest};
+use crate::simulate::campaign::totals::{CampaignTotals, Resumed, capture_in};
 use crate::simulate::run::outcome::Outcome;
 use crate::system::untyped::AnyScenario;
+use crate::util::random::chain_digest;
 
 /// Executes a shard's remaining runs. Returns its state, and the reason if the observer stopped it.
 pub(crate) fn run(

@@ -21,11 +21,6 @@ use crate::system::{Unaccepted, UnchangedMonitors};
 use crate::util::lists::collect_by_insert;
 use crate::util::words::{pluralize, to_strings};
 
-/// Extends a campaign's fingerprint with that of one more run.
-pub(super) fn chain_digest(totals: u64, run: u64) -> u64 {
-    (totals ^ run).wrapping_mul(0x0100_0000_01b3)
-}
-
 impl CampaignState {
     /// Checks that the state has the scenario's goals and counts, and that the violations which its
     /// runs have continued past are still known.

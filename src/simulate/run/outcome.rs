@@ -10,6 +10,7 @@ use crate::simulate::counts::Counts;
 use crate::simulate::run::deadline::Stall;
 use crate::simulate::run::measures::Measures;
 use crate::system::Unaccepted;
+use crate::util::random::EMPTY_DIGEST;
 
 /// The result of a run.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -66,7 +67,7 @@ impl Outcome {
             cut_short: false,
             at_constraint: false,
             measures: Measures::default(),
-            digest: 0xcbf2_9ce4_8422_2325,
+            digest: EMPTY_DIGEST,
         }
     }
 }

@@ -4,6 +4,7 @@ use crate::protocol::{NodeId, Span};
 use crate::simulate::run::Run;
 use crate::simulate::run::event_queue::{Delivery, SimEvent};
 use crate::system::untyped::numbered_cluster::{ClusterEvent, LastChange, StepResult};
+use crate::util::random::chain_digest;
 
 impl Run<'_> {
     /// Executes a step at a node, then delivers the deferred messages that it now accepts.
@@ -202,7 +203,7 @@ impl Run<'_> {
             ClusterEvent::Wiped => 6,
         };
         for part in [self.now, u64::from(me.0), kind] {
-            self.outcome.digest = (self.outcome.digest ^ part).wrapping_mul(0x0100_0000_01b3);
+            self.outcome.digest = chain_digest(self.outcome.digest, part);
         }
     }
 }

@@ -10,7 +10,7 @@ use splitbrain::internal::columns::{left_aligned, width};
 use splitbrain::report::ExploreReport;
 
 use super::nodes;
-use crate::print::{LABEL_WIDTH, Page, count, pluralize, quantity};
+use crate::print::{LABEL_WIDTH, Page, count, quantity};
 
 /// The maximum number of parts that are listed for each component.
 const MAX_PARTS: usize = 6;
@@ -32,8 +32,8 @@ pub(super) fn print(page: &mut Page, report: &ExploreReport, coverage: &Coverage
         print_group(page, &group, names);
     }
     page.gap();
-    parts(page, "budgets", &coverage.budgets, "combination", "combinations");
-    parts(page, "monitors", &coverage.monitors, "monitor state", "monitor states");
+    parts(page, "budgets", &coverage.budgets, "combination");
+    parts(page, "monitors", &coverage.monitors, "monitor state");
     page.gap();
     let suggestions = coverage.bound_hints();
     let mut label = "bound first";
@@ -65,21 +65,21 @@ fn print_group(page: &mut Page, group: &[&NodeStates], names: &[&str]) {
     let NodeStates { slots, locals, mails: mailboxes, most_envelopes: max_messages, .. } = group[0];
     let slots = format!(
         "{}: {} and {} of up to {}",
-        pluralize(*slots, "slot", "slots"),
-        pluralize(locals.count, "local state", "local states"),
-        pluralize(mailboxes.count, "mailbox", "mailboxes"),
+        quantity(*slots as u64, "slot"),
+        quantity(locals.count as u64, "local state"),
+        quantity(mailboxes.count as u64, "mailbox"),
         quantity(*max_messages as u64, "message")
     );
     let each = if all.len() > 1 { ", each" } else { "" };
     let label = format!("{}{each}", nodes(&all, names));
     page.row_with_width(LABEL_WIDTH.max(width(&label) + 1), &label, &slots);
-    parts(page, "  state", locals, "local state", "local states");
-    parts(page, "  messages", mailboxes, "mailbox", "mailboxes");
+    parts(page, "  state", locals, "local state");
+    parts(page, "  messages", mailboxes, "mailbox");
 }
 
 /// Prints the number of distinct values, and how many would remain without each part.
-fn parts(page: &mut Page, label: &str, counts: &ValueSummary, singular: &str, plural: &str) {
-    let mut total = pluralize(counts.count, singular, plural);
+fn parts(page: &mut Page, label: &str, counts: &ValueSummary, noun: &str) {
+    let mut total = quantity(counts.count as u64, noun);
     if counts.looked_at < counts.count {
         total = format!(
             "{total}, of which the first {} were inspected",
@@ -100,7 +100,7 @@ fn parts(page: &mut Page, label: &str, counts: &ValueSummary, singular: &str, pl
         let without = count(part.without as u64);
         let name = left_aligned(&name(part), max_width);
         let note = part.says.iter().map(|note| format!(": {note}")).collect::<String>();
-        let values = pluralize(part.values, "value", "values");
+        let values = quantity(part.values as u64, "value");
         let label = format!("{:LABEL_WIDTH$}{without:>digits$} without {name}  ", "");
         page.row_with_width(width(&label), &label, &format!("{values}{note}"));
     }

@@ -2,6 +2,7 @@
 
 use std::fmt::Write;
 
+use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use splitbrain::catalog::AnyModel;
 use splitbrain::report::{CounterexampleReport, FailureReport};
 use splitbrain::simulate::RunId;
@@ -93,20 +94,10 @@ fn diagram(body: &mut String, model: &dyn AnyModel, counterexample: &Counterexam
 
 /// Percent-encodes `text` for a data URL.
 fn percent_encoded(text: &str) -> String {
-    let mut encoded = String::with_capacity(text.len() * 2);
-    for byte in text.bytes() {
-        match byte {
-            b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'-' | b'.' | b'_' | b'/' | b':' | b'=' => {
-                encoded.push(char::from(byte));
-            }
-            b',' | b';' | b'(' | b')' => encoded.push(char::from(byte)),
-            other => {
-                // Writing to a `String` cannot fail.
-                let _ = write!(encoded, "%{other:02X}");
-            }
-        }
-    }
-    encoded
+    // The characters that have a meaning in a URL or in the attribute around it.
+    const IN_URL: AsciiSet = CONTROLS.add(b' ').add(b'#').add(b'%');
+    const RESERVED: AsciiSet = IN_URL.add(b'"').add(b'\'').add(b'&').add(b'<').add(b'>');
+    utf8_percent_encode(text, &RESERVED).to_string()
 }
 
 /// Returns the reason that describes a failure's diagram. Shrinking can change it.

@@ -8,6 +8,7 @@ use std::fmt::Write;
 
 use splitbrain::Verdict;
 use splitbrain::catalog::AnyModel;
+use splitbrain::internal::escape_markup as escape;
 use splitbrain::report::SimulateReport;
 use splitbrain::simulate::TailRuns;
 use splitbrain::simulate::{Requests, Slice};
@@ -68,22 +69,6 @@ macro_rules! put {
     }};
 }
 use put;
-
-/// Escapes `text` for use in elements and attributes.
-fn escape(text: &str) -> String {
-    let mut safe = String::with_capacity(text.len());
-    for ch in text.chars() {
-        match ch {
-            '&' => safe.push_str("&amp;"),
-            '<' => safe.push_str("&lt;"),
-            '>' => safe.push_str("&gt;"),
-            '"' => safe.push_str("&quot;"),
-            '\'' => safe.push_str("&#39;"),
-            other => safe.push(other),
-        }
-    }
-    safe
-}
 
 fn head(body: &mut String, contents: &Contents<'_>) {
     let report = contents.report;
@@ -306,14 +291,4 @@ fn system(body: &mut String, report: &SimulateReport, parameters: &[String]) {
         report.seed,
         escape(&report.digest)
     );
-}
-
-#[cfg(test)]
-mod tests {
-    use super::escape;
-
-    #[test]
-    fn markup_is_escaped() {
-        assert_eq!(escape("<b a=\"1\">'&"), "&lt;b a=&quot;1&quot;&gt;&#39;&amp;");
-    }
 }
