@@ -99,7 +99,7 @@ fn a_body_that_is_shorter_than_announced_is_refused() {
     let body = r#"{"way":""}"#;
     for (length, status) in [(body.len(), 200), (body.len() + 1, 400)] {
         let request =
-            format!("POST /look HTTP/1.1\nHost: HOST\nContent-Length: {length}\n\n{body}");
+            format!("POST /window HTTP/1.1\nHost: HOST\nContent-Length: {length}\n\n{body}");
         assert_eq!(server.status(&request), status);
     }
 }

@@ -95,7 +95,7 @@ fn every_correct_model_survives_2000_steps_with_random_actions() {
                 let (at, _) = disturb(&mut run, 2_000, &mut Rng::split_mix(runs));
                 assert!(at > 0, "{} {scenario}", model.name());
                 let last = frames(&mut run, at - 1, at);
-                let broken = &last["steps"][0]["broken"];
+                let broken = &last["steps"][0]["violations"];
                 if run.violation(at).is_some() || *broken != json!([]) {
                     failures.push(format!(
                         "{} {scenario} {runs}: {broken} {}",
@@ -179,12 +179,10 @@ fn a_healthy_raft_keeps_its_leader_and_commits_commands() {
     let request = actions.iter().find(|it| matches!(it, Action::Request(..))).expect("a leader");
     run.act(50, request).expect("it was offered");
     let timeouts = steps(&mut run, (50, 400), "timeout");
-    assert!(timeouts.len() > 50 && timeouts.iter().all(|it| it["subject"] == "Heartbeat"));
+    assert!(timeouts.len() > 50 && timeouts.iter().all(|it| it["subject"]["text"] == "Heartbeat"));
     for node in run.menu(400).expect("steps")["nodes_in_full"].as_array().expect("nodes") {
-        assert!(
-            node["fields"].as_array().expect("fields").contains(&json!(["commit", "Index(1)"])),
-            "{node}"
-        );
+        let commit = node["fields"].as_array().expect("fields").iter().find(|it| it[0] == "commit");
+        assert_eq!(commit.expect("a field")[1]["fields"][0][1]["text"], "1", "{node}");
     }
 }
 
@@ -196,7 +194,7 @@ fn a_split_holds_messages_unless_the_scenario_allows_loss() {
         assert_eq!(steps(&mut run, (0, 10), "deliver").len(), 0);
         assert_eq!(steps(&mut run, (0, 10), "drop").len(), lost);
         run.act(10, &Action::Heal).expect("a split");
-        assert_eq!(steps(&mut run, (10, 20), "deliver")[0]["subject"], first_after);
+        assert_eq!(steps(&mut run, (10, 20), "deliver")[0]["subject"]["text"], first_after);
     }
 }
 
@@ -319,8 +317,10 @@ fn an_abridged_step_shows_the_changes_of_a_long_log() {
     let mut long_logs = 0;
     for (index, step) in abridged["steps"].as_array().expect("steps").iter().enumerate() {
         assert_eq!(step["changes"], whole["steps"][index]["changes"]);
-        if step["shown"][0]["fields"] == json!([]) {
-            assert_eq!(step["shown"][1], whole["state_views"][3 + index]);
+        if step["after"]["card"]["fields"] == json!([]) {
+            for part in ["role", "fields", "logs"] {
+                assert_eq!(step["after"][part], whole["steps"][index]["after"][part]);
+            }
             long_logs += 1;
         }
     }

@@ -25,6 +25,7 @@ mod model;
 mod numbers;
 mod paced;
 mod packages;
+mod page_requests;
 mod pages;
 mod parameters;
 mod pictures;

@@ -125,8 +125,12 @@ fn assert_svg(svg: &str) {
 fn assert_html(page: &str, steps: usize) {
     let (_, run) = page.split_once("id=\"recording\">").expect("a recording");
     let run = parse_json(run.split('<').next().expect("JSON"));
-    assert_eq!(run["menus"].as_array().map(Vec::len), Some(steps));
-    let violated = run["steps"][steps - 1]["broken"].as_array().expect("violated invariants");
+    // Only the page also has the run that does not converge.
+    let shown = run["menus"].as_array().expect("menus").len();
+    let file = parse_json(run["file"].as_str().expect("a file"));
+    assert_eq!(shown > steps, file["failure"]["cause"]["unconverged"].is_string());
+    assert!(shown >= steps);
+    let violated = run["steps"][shown - 1]["violations"].as_array().expect("violated invariants");
     assert!(!violated.is_empty());
 }
 

@@ -127,7 +127,7 @@ fn every_model_opens_with_a_view_and_lets_its_nodes_crash() {
         let request = model.request_to_play(Request::default()).unwrap();
         let play = model.play(&request).unwrap();
         let window = serde_json::to_value(play.window("")).unwrap();
-        for view in window["state_views"].as_array().unwrap() {
+        for view in window["initial"].as_array().unwrap() {
             assert_eq!(view["is_description"], true, "{}", model.name());
         }
 

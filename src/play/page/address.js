@@ -4,7 +4,8 @@
 //   0c.4k@1   the codes of a run, and the number of steps taken if not all. `@1` is in the recorded run.
 //   run=…     what determines the run of a cluster, as JSON
 //   end       the end of the recorded run
-// Then follow `&view=`, `&menu=`, `&why`, `&level=`, `&speed=`, `&without-bug`, and `&data=` with a file.
+// Then follow `&view=`, `&menu=`, `&why`, `&level=`, `&speed=`, `&expand=`, `&without-bug`, and
+// `&data=` with a file.
 
 import { LEVELS, isSameRun, page, recording } from 'page/state.js';
 
@@ -52,6 +53,7 @@ export async function readAddress() {
     why: settings.has('why'),
     level: among('level', LEVELS) ?? 'summary',
     speed: among('speed', SPEEDS) ?? '1',
+    expanded: new Set(settings.get('expand')?.split(',')),
   };
   const file = settings.has('data')
     ? await unpackedFile(settings.get('data'))
@@ -81,6 +83,7 @@ export function currentAddress() {
     shown.why && 'why',
     shown.level !== 'summary' && `level=${shown.level}`,
     shown.speed !== '1' && `speed=${shown.speed}`,
+    shown.expanded.size && `expand=${[...shown.expanded].map(encodeURIComponent)}`,
     source.withoutBug && !query.has('without-bug') && 'without-bug',
     source.file?.packed && `data=${source.file.packed}`,
   ];

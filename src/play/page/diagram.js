@@ -4,8 +4,6 @@ import { $, ICONS, esc } from 'page/dom.js';
 import { page } from 'page/state.js';
 import { colour } from 'page/values.js';
 
-// The ids of the expanded rows.
-export const expanded = new Set();
 // What is drawn:
 //   nodes, initial  the indices of the nodes that have a line, and the state of each node before the first row
 //   rows            banners, as { band, html }, and steps, as
@@ -79,7 +77,7 @@ function rowElement(row, width, isLooping) {
   if (row.band)
     return `<div class="${classes}"><div class="band ${row.band}">${row.html}</div></div>`;
 
-  const isOpen = !!row.details && expanded.has(row.id);
+  const isOpen = !!row.details && page.shown.expanded.has(row.id);
   const numbers = [row.number ?? (row.at || 'start'), row.time]
     .filter(Boolean)
     .map(it => `<i class="number">${it}</i>`);

@@ -1,7 +1,7 @@
 // Turns clicks and keys into commands.
 
 import { choose } from 'page/choices.js';
-import { drawLines, expanded, scene } from 'page/diagram.js';
+import { drawLines, scene } from 'page/diagram.js';
 import { $, isBusy, note } from 'page/dom.js';
 import { copyLink, save, showContinuation, toggleBug, upload } from 'page/files.js';
 import { act, goLive, liveMoves, toggleRunning } from 'page/live.js';
@@ -67,6 +67,7 @@ function show(changes) {
 }
 
 function expand(id) {
+  const { expanded } = page.shown;
   if (!expanded.delete(id)) expanded.add(id);
   const top = $('past').scrollTop;
   paint();

@@ -3,7 +3,7 @@
 import { adviceBands } from 'page/advice.js';
 import { bandsAfter } from 'page/bands.js';
 import { seconds } from 'page/controls.js';
-import { draw, expanded } from 'page/diagram.js';
+import { draw } from 'page/diagram.js';
 import { esc, icon, plural } from 'page/dom.js';
 import { epochOfMessage } from 'page/faces.js';
 import { isPlanned, nodeConditions, page } from 'page/state.js';
@@ -93,7 +93,7 @@ function lastRows(faded) {
     // Whoever goes step by step sees each.
     const first = k === at && !isRunning ? k : (live.steps[k - 1].routineSince ?? k);
     const own = [first < k ? routineRow(first, k) : single(k)];
-    if (first < k && expanded.has(own[0].id)) {
+    if (first < k && page.shown.expanded.has(own[0].id)) {
       own[0].at = Math.max(first - 1, k - UNFOLDED);
       for (let step = own[0].at + 1; step <= k; step++) own.push(single(step));
     }

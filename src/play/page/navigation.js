@@ -1,7 +1,6 @@
 // Opens a model or a file, at the position that an address or a command names.
 
 import { leave, readAddress } from 'page/address.js';
-import { expanded } from 'page/diagram.js';
 import { $, esc, note, patch } from 'page/dom.js';
 import { openLive } from 'page/live.js';
 import { paint } from 'page/paint.js';
@@ -95,7 +94,6 @@ async function show({ source, position, shown }, isLatest, isNewEntry) {
     timeline: recording?.timeline,
   };
   Object.assign(page, blank, { source, choices, shown, view: first });
-  expanded.clear();
   paintChoices();
   return showPosition(first, position, isLatest);
 }
@@ -123,7 +121,11 @@ export async function open(choose, { position = '', stage = page.shown.stage } =
   try {
     const source = await choose();
     return await show(
-      { source, position, shown: { ...page.shown, stage: stage ?? undefined } },
+      {
+        source,
+        position,
+        shown: { ...page.shown, stage: stage ?? undefined, expanded: new Set() },
+      },
       isLatest,
       true,
     );

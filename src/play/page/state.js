@@ -12,7 +12,15 @@ export const page = {
   // The alternatives to the scenario, the bug and the number of nodes. A file has none.
   choices: null,
   // How the reader wants to see it. Without a choice of `stage` or `menu`, the subject decides.
-  shown: { stage: undefined, menu: undefined, why: false, level: 'summary', speed: '1' },
+  // `expanded` has the ids of rows.
+  shown: {
+    stage: undefined,
+    menu: undefined,
+    why: false,
+    level: 'summary',
+    speed: '1',
+    expanded: new Set(),
+  },
 
   // The codes of the steps of a run by hand, and the number of steps taken.
   run: [],

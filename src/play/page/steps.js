@@ -2,7 +2,7 @@
 
 import { bandsAfter, damageBands, startHint } from 'page/bands.js';
 import { cell, wholeNode } from 'page/cards.js';
-import { draw, expanded } from 'page/diagram.js';
+import { draw } from 'page/diagram.js';
 import { $, esc, patch } from 'page/dom.js';
 import { epochOfMessage, isCommitted, legend } from 'page/faces.js';
 import { goals, invariants } from 'page/properties.js';
@@ -205,7 +205,7 @@ export function paintDiagram(nodes) {
   const headings = [];
   for (const fold of view.folds) {
     const row = foldRow(fold);
-    if (expanded.has(row.id)) headings[fold.first] = [{ ...row, states: null }];
+    if (page.shown.expanded.has(row.id)) headings[fold.first] = [{ ...row, states: null }];
     else steps.fill(row, fold.first, fold.last + 1);
   }
   const rows = [

@@ -139,6 +139,15 @@ fn page(leases: Leases) -> Value {
     json!(play.window(&play.look("").recorded.join(".")))
 }
 
+fn of_steps(page: &Value, part: &str) -> Vec<Value> {
+    page["steps"].as_array().expect("a list").iter().map(|step| step[part].clone()).collect()
+}
+
+/// Returns each node before the first step, and then that of each step after it.
+fn nodes_of(page: &Value) -> Vec<Value> {
+    [page["initial"].as_array().expect("a list").clone(), of_steps(page, "after")].concat()
+}
+
 #[test]
 fn the_rows_and_the_final_state_use_the_description() {
     let text = diagram(Leases::Described);
@@ -163,11 +172,11 @@ fn pictures_mark_a_holder_only_until_its_lease_ends() {
     assert!(svg.contains("★ Holder") && svg.contains("Expired") && !svg.contains("checksum"));
 
     let page = page(Leases::Described);
-    let views = page["state_views"].as_array().expect("a list");
+    let views = nodes_of(&page);
     let leading = views.iter().filter(|view| view["leads"] == true).map(|view| &view["role"]);
     assert_eq!(Vec::from_iter(leading), ["Holder"]);
     assert_eq!(views.last().expect("a step")["role"], "Expired");
-    assert!(page["steps_in_full"].to_string().contains("checksum"));
+    assert!(of_steps(&page, "in_full").iter().any(|it| it.to_string().contains("checksum")));
 }
 
 #[test]
@@ -181,12 +190,14 @@ fn a_rendered_trace_keeps_every_field() {
 fn visualize_affects_only_the_cards() {
     assert_eq!(diagram(Leases::OnCards), diagram(Leases::Plain));
     let [on_cards, plain] = [Leases::OnCards, Leases::Plain].map(page);
-    assert_eq!(on_cards["steps"], plain["steps"]);
-    assert_ne!(on_cards["state_views"], plain["state_views"]);
+    for part in ["label", "changes", "sends", "events"] {
+        assert_eq!(of_steps(&on_cards, part), of_steps(&plain, part));
+    }
+    assert_ne!(nodes_of(&on_cards), nodes_of(&plain));
 }
 
 #[test]
 fn a_description_that_panics_hides_nothing() {
     assert_eq!(diagram(Leases::Panicking), diagram(Leases::Plain));
-    assert!(page(Leases::Panicking)["state_views"].to_string().contains("no view"));
+    assert!(page(Leases::Panicking)["initial"].to_string().contains("no view"));
 }

@@ -49,13 +49,11 @@ fn saved_traces_show_their_logs_messages_and_loops() {
     browser.press("e");
     browser.wait_until(
         r"document.querySelector('.expansion').innerText.replace(/\s/g, '')
-            .includes(view.steps_in_full[16].subject.replace(/\s/g, ''))",
+            .includes(printed(view.steps[16].in_full.subject).replace(/\s/g, ''))",
     );
     assert_eq!(browser.eval(HIDDEN), json!([]));
     browser.press_to_step("End", 20);
     assert_eq!(browser.eval(LOGS), logs);
-    let fields = browser.eval(r#"parse('Put { key: "a, (b", at: [1, 2] }').fields"#);
-    assert_eq!(fields, json!([["key", "\"a, (b\""], ["at", "[1, 2]"]]));
 
     let _server = open_at_end(&mut browser, "raft_extensions-snapshot-truncates-suffix");
     browser.wait_until("document.querySelector('.snapshot').previousSibling.innerText === '≤2'");
@@ -76,7 +74,8 @@ fn saved_traces_show_their_logs_messages_and_loops() {
     assert_eq!(browser.eval(BRACKETED), json!([8, 9, 10, 11]));
     browser.press("m");
     browser.wait_until("!$('menu').hidden && options.length");
-    let lost = browser.eval("options.map(it => it.subject).filter(it => /^Promise/.test(it))");
+    let lost =
+        browser.eval("options.map(it => nameOf(it.subject)).filter(it => /^Promise/.test(it))");
     assert_eq!(lost, json!([]));
     assert_readable(&mut browser);
     browser.assert_no_errors();
@@ -145,8 +144,7 @@ fn large_trace_has_no_overflow_or_low_contrast() {
 
 pub(super) fn assert_readable(browser: &mut Browser) {
     for scheme in ["dark", "light"] {
-        let features = json!([{ "name": "prefers-color-scheme", "value": scheme }]);
-        browser.call("Emulation.setEmulatedMedia", json!({ "features": features }));
+        browser.driver.prefer_scheme(scheme);
         assert_eq!(browser.eval(LOW_CONTRAST), json!([]), "{scheme}");
     }
 }

@@ -14,18 +14,6 @@ const LEADERS: &str = "[...$('cards').children].filter(it => it.innerText.includ
   .map(it => it.querySelector('b').innerText)";
 
 impl Browser {
-    /// Waits for an enabled button whose name starts with `name`, and presses it with the keyboard.
-    pub(super) fn activate(&mut self, name: &str) {
-        let button = format!(
-            "[...document.querySelectorAll('button:not([aria-disabled])')]
-               .find(it => it.offsetParent && (it.ariaLabel ?? it.innerText).startsWith('{name}'))"
-        );
-        self.wait_until(&button);
-        self.eval(&format!("{button}.focus()"));
-        self.press("Enter");
-        self.wait_until("true");
-    }
-
     /// Checks that the page fits a phone, half a screen and a whole one.
     fn assert_fits(&mut self) {
         for width in [390, 700, 1366] {
@@ -51,7 +39,7 @@ fn an_isolated_leader_is_replaced_and_the_saved_run_replays() {
     let server = Server::start("raft");
     browser.open(&server.1);
     browser.activate("Run");
-    browser.eval("$('speed').value = 4");
+    browser.select("speed", "4");
     browser.wait_until(&format!("at > 100 && scene.rows.length < 25 && {LEADERS}.length === 1"));
     let old = browser.eval(LEADERS)[0].as_str().expect("a name").to_string();
 
@@ -75,7 +63,7 @@ fn an_isolated_leader_is_replaced_and_the_saved_run_replays() {
         browser.activate(name);
     }
     browser.wait_until("document.querySelector('#menu details:not([open]) .option')");
-    browser.eval("take(options.find(it => it.subject === 'Election').code)");
+    browser.eval("act({ step: options.find(it => words(it.subject) === 'Election').code })");
     browser.wait_until("$('cards').innerText.includes('Candidate')");
     browser.activate("Run");
     browser.wait_until("!$('cards').innerText.includes('Candidate')");
@@ -88,6 +76,7 @@ fn an_isolated_leader_is_replaced_and_the_saved_run_replays() {
 
     // Its link needs nothing that the server has kept.
     let labels = "view.steps.map(it => [it.time, it.label])";
+    browser.address();
     let (hash, steps) = (browser.eval("location.hash"), browser.eval(labels));
     let server = Server::start("raft");
     browser.open(&format!("{}{}", server.1, hash.as_str().expect("text")));
@@ -121,11 +110,11 @@ fn the_write_of_a_paused_holder_is_accepted_only_without_fencing() {
         browser.activate("alice: Resume");
         browser.activate("Run");
         if bug.is_empty() {
-            browser.wait_until("view.reached.includes('write-fenced') && isRunning");
+            browser.wait_until("reached.includes('write-fenced') && isRunning");
             continue;
         }
 
-        let is_violated = "view.steps.at(-1).broken[0][0] === 'tokens-never-decrease'";
+        let is_violated = "violations[0].name === 'tokens-never-decrease'";
         browser.wait_until(&format!("!isRunning && {is_violated}"));
         browser.assert_fits();
         let length = browser.eval("at");

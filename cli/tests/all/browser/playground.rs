@@ -7,6 +7,8 @@ use std::path::Path;
 use serde_json::{Value, json};
 use test_support::files::{entries, read_text};
 
+use super::chromium::Chromium;
+use super::firefox::Firefox;
 use super::live::assert_replays;
 use super::{Browser, IS_VIOLATED, Server};
 use crate::{REPOSITORY, parse_json};
@@ -16,16 +18,16 @@ fn playground() -> String {
 }
 
 impl Browser {
-    fn offline() -> Browser {
-        let mut browser = Browser::start();
-        browser.call("Network.enable", json!({}));
-        let conditions = json!({ "offline": true, "latency": 0, "downloadThroughput": 0, "uploadThroughput": 0 });
-        browser.call("Network.emulateNetworkConditions", conditions);
-        browser
+    fn offline_chromium() -> Browser {
+        Browser::with(|dir| Box::new(Chromium::start(dir).offline()))
+    }
+
+    fn firefox() -> Browser {
+        Browser::with(|dir| Box::new(Firefox::start(dir)))
     }
 
     fn open_gallery(&mut self, file: &str, query: &str) {
-        self.call("Page.navigate", json!({ "url": format!("file://{file}{query}") }));
+        self.driver.navigate(&format!("file://{file}{query}"));
         self.wait_until("document.body.className === 'gallery'");
     }
 
@@ -50,9 +52,19 @@ impl Browser {
 }
 
 #[test]
-#[ignore = "needs Chromium and the built file; `.ci/programs playground` runs it"]
-fn the_worker_answers_like_the_server() {
-    let (mut browser, server) = (Browser::offline(), Server::start("raft"));
+#[ignore = "needs the browser and the built file; `.ci/programs playground` runs it"]
+fn the_worker_answers_like_the_server_in_chromium() {
+    compare_with_the_server(Browser::offline_chromium());
+}
+
+#[test]
+#[ignore = "needs the browser and the built file; `.ci/programs playground` runs it"]
+fn the_worker_answers_like_the_server_in_firefox() {
+    compare_with_the_server(Browser::firefox());
+}
+
+fn compare_with_the_server(mut browser: Browser) {
+    let server = Server::start("raft");
     browser.open_gallery(&playground(), "");
 
     let models = browser.eval("engine('/catalog').then(it => it.json())");
@@ -99,26 +111,58 @@ fn the_worker_answers_like_the_server() {
 }
 
 #[test]
-#[ignore = "needs Chromium and the built file; `.ci/programs playground` runs it"]
-fn a_student_breaks_raft_offline_and_the_file_replays() {
+#[ignore = "needs the browser and the built file; `.ci/programs playground` runs it"]
+fn a_student_breaks_raft_offline_in_chromium() {
+    break_raft(Browser::offline_chromium());
+}
+
+#[test]
+#[ignore = "needs the browser and the built file; `.ci/programs playground` runs it"]
+fn a_student_breaks_raft_offline_in_firefox() {
+    break_raft(Browser::firefox());
+}
+
+fn break_raft(mut browser: Browser) {
     let file = playground();
     assert!(std::fs::metadata(&file).expect("the file").len() <= 6_000_000);
-    let mut browser = Browser::offline();
     browser.open_gallery(&file, "?model=rafts");
     browser.wait_until("document.querySelector('[role=alert]').innerText.includes('`raft`')");
     browser.eval("$('licences').open = true");
     browser.wait_until("/serde_json.*standard library/s.test($('licences').innerText)");
 
+    // The featured tiles share a row, and each names its bug.
+    browser.resize(1280, 800);
+    let tiles = "[...document.querySelectorAll('.featured article')]";
+    browser.wait_until(&format!("new Set({tiles}.map(it => it.offsetTop)).size === 1"));
+    browser.wait_until(&format!("{tiles}.every(it => it.querySelector('a[href*=bug]'))"));
+
     browser.eval("document.querySelector('.links a').click()");
     browser.wait_until("isPainted && view.model === 'raft' && $('choices').children.length");
-    browser.choose("bug", "forgot-vote");
-    browser.activate("Properties");
-    browser.eval("document.querySelector('[data-find=election-safety]').click()");
+    browser.select("bug", "forgot-vote");
+    browser.click("Properties");
+    browser.click("break it: election-safety");
     browser.wait_until("run.length === 8");
     browser.press_to_step("End", 8);
     browser.wait_until(IS_VIOLATED);
     let saved = browser.download("save", "raft-forgot-vote-election-safety.json");
     assert_replays(&saved, r#""as_recorded": true"#);
+
+    // A file opens in place of the address's, unless it is empty. Its link has it.
+    browser.open_stage(&format!("file://{file}?file=lock-no-fencing&utm_source=course"));
+    browser.upload("empty.json", b"");
+    browser.wait_for("note", "empty");
+    browser.driver.upload(&saved);
+    browser.wait_until("view.model === 'raft'");
+    browser.press_to_step("End", 8);
+    let link = browser.address();
+    browser.open_stage(&link);
+    browser.wait_until(&format!("at === 8 && {IS_VIOLATED}"));
+
+    // The cluster runs, and a node has its menu.
+    browser.open_stage(&format!("file://{file}?model=raft#&speed=16"));
+    browser.click("Run");
+    browser.open_menu(".actor.leads");
+    browser.wait_for("popup", "Cut off");
 
     // A long search reports its progress, and can be cancelled.
     browser.open_stage(&format!("file://{file}?model=raft&nodes=7"));
@@ -129,5 +173,7 @@ fn a_student_breaks_raft_offline_and_the_file_replays() {
 
     browser.open(&format!("file://{file}?file=raft-commit-old-term&without-bug"));
     browser.wait_until("view.departure && at > 0");
+    browser.click("Without the bug");
+    browser.wait_until("violations.length && !location.href.includes('without-bug')");
     browser.assert_no_errors();
 }

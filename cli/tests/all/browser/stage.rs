@@ -5,7 +5,7 @@ use serde_json::json;
 use super::{Browser, FILE, Server};
 
 /// Lists what is wrong with the stage's layout: small text, and parts that are out of sight.
-const FLAWS: &str = "(() => {
+pub(super) const FLAWS: &str = "(() => {
   const texts = [...document.querySelectorAll('body *')].filter(it => it.checkVisibility()
     && [...it.childNodes].some(child => child.nodeType === 3 && child.data.trim()));
   const small = texts.filter(it => parseFloat(getComputedStyle(it).fontSize) < 16);
@@ -19,26 +19,13 @@ const FLAWS: &str = "(() => {
 })()";
 
 impl Browser {
-    /// Picks a scenario, a bug or a number of nodes.
-    pub(super) fn choose(&mut self, name: &str, value: &str) {
-        let list = format!("document.querySelector('select[name={name}]')");
-        self.wait_until(&list);
-        self.eval(&format!(
-            "{list}.value = '{value}'; {list}.dispatchEvent(new Event('change', {{ bubbles: true }}))"
-        ));
-        self.wait_until(&format!(
-            "location.search.includes('{name}={value}') && isPainted
-             && {list}.querySelector('[selected]').value === '{value}'"
-        ));
-    }
-
     /// Clicks on an element of the stage, and waits for its menu.
-    fn open_menu(&mut self, selector: &str) {
-        self.wait_until(&format!("document.querySelector('{selector}')?.click() ?? popup"));
+    pub(super) fn open_menu(&mut self, selector: &str) {
+        self.wait_until(&format!("popup || document.querySelector('{selector}')?.click()"));
         self.wait_until("!$('popup').hidden");
     }
 
-    fn assert_stage_fits(&mut self) {
+    pub(super) fn assert_stage_fits(&mut self) {
         for width in [390, 1366] {
             self.resize(width, 768);
             self.eval("new Promise(go => setTimeout(go, 700))");
@@ -53,9 +40,9 @@ fn seven_servers_fit_and_a_split_is_seen_to_lose_messages() {
     let mut browser = Browser::start();
     let server = Server::start("raft");
     browser.open_stage(&server.1);
-    browser.choose("nodes", "7");
+    browser.select("nodes", "7");
     browser.activate("Run");
-    browser.eval("$('speed').value = 16");
+    browser.select("speed", "16");
     browser.activate("Start clients");
     browser.wait_until("document.querySelectorAll('.entry.committed').length >= 14");
     browser.activate("Stop clients");
@@ -91,7 +78,7 @@ fn timers_run_out_and_a_message_can_be_lost() {
     browser.wait_until("/becomes Candidate.* sends RequestVote/.test($('sentence').innerText)");
 
     browser.open_menu(".flight");
-    browser.activate(" Lose");
+    browser.activate("Lose");
     browser.wait_until("at === 2 && $('sentence').innerText.includes('is lost')");
     browser.wait_until("document.querySelectorAll('.flight.lost').length === 1");
     browser.assert_no_errors();

@@ -33,7 +33,21 @@ impl Protocol for Relay {
 #[ignore = "needs Chromium; `.ci/run thorough` runs it"]
 fn strings_are_shown_unchanged() {
     let mut browser = Browser::start();
-    let texts = ["n0 n1:a", "a → b", "a  b", "Some(1)", "(A(1), 2)", "+ a: \"<b>", "東京"];
+    let texts = [
+        "n0 n1:a",
+        "a → b",
+        "a  b",
+        "Some(1)",
+        "(A(1), 2)",
+        "+ a: \"<b>",
+        "東京",
+        "x → y",
+        "− a + b",
+        "wait…",
+        "None",
+        "{ term: 7 }",
+        "</script>",
+    ];
     for (number, text) in texts.into_iter().enumerate() {
         let empty = Invariant::<Relay>::node("empty", "Nothing is stored.", |_, _, node| {
             node.state.as_ref().map_or(Ok(()), |text| splitbrain::violated(format!("{text:?}")))
@@ -49,13 +63,19 @@ fn strings_are_shown_unchanged() {
 
         // The diagram, and the sentence of the stage. No-break spaces keep a run of spaces.
         let literal = json!(format!("{text:?}"));
-        let sentence = "Object.assign(document.createElement('p'), { innerHTML: sentence(1) })";
-        for element in ["$('sheet').innerText", &format!("{sentence}.textContent")] {
+        for element in ["$('sheet').innerText", "$('sentence').innerText"] {
             let parts =
                 browser.eval(&format!("{element}.replaceAll('\\u00a0', ' ').split({literal})"));
             let parts = parts.as_array().expect("a list");
             assert!(parts.len() > 2, "{literal}: {parts:?}");
             assert!(parts.iter().all(|it| !it.as_str().unwrap().contains('"')), "{parts:?}");
+            browser.press("s");
+            browser.wait_until("true");
         }
+        browser.press("s");
+        browser.wait_until(&format!(
+            "$('board').innerText.replaceAll('\\u00a0', ' ').includes({literal})"
+        ));
     }
+    browser.assert_no_errors();
 }

@@ -62,6 +62,7 @@ mod state;
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
+use splitbrain::play::StateView;
 use splitbrain::{NodeId, Outbox, Protocol, Units, data};
 use splitbrain_models::parts::ballot::Ballot;
 use splitbrain_models::parts::machine::{Applied, Total};
@@ -164,6 +165,18 @@ impl Protocol for EPaxos {
     /// A stale message stays stale, as long as votes survive a crash.
     fn ignores(&self, _: NodeId, replica: &Replica, _: NodeId, message: &Message) -> bool {
         self.bug != Some(Bug::PreAcceptForgotten) && replica.is_stale(message)
+    }
+
+    fn visualize(&self, replica: &Replica, view: &mut StateView) {
+        view.legend("n1.2 is the second instance that n1 leads");
+        view.field("total", replica.applied.machine.0);
+        let instances = |has_status: fn(&Record) -> bool| {
+            let log = replica.log.iter().filter(|(_, record)| has_status(record));
+            Vec::from_iter(log.map(|(instance, _)| instance))
+        };
+        view.field("open", instances(|record| matches!(record, Record::Open(_))));
+        view.field("committed", instances(|record| matches!(record, Record::Committed(_))));
+        view.field("executed", instances(|record| matches!(record, Record::Executed(_))));
     }
 
     /// Promises, votes, outcomes and the counter survive. Collected replies do not.

@@ -50,6 +50,7 @@ mod scenarios;
 
 use std::fmt;
 
+use splitbrain::play::StateView;
 use splitbrain::{NodeId, Outbox, Protocol, data};
 
 pub use bugs::Bug;
@@ -215,6 +216,22 @@ impl Protocol for Percolator {
         match timer {
             Timer::Retry => self.send_request(client, out),
             Timer::Patience => self.on_lock_timeout(client, out),
+        }
+    }
+
+    fn visualize(&self, state: &State, view: &mut StateView) {
+        view.legend("t3 is a timestamp; a lock shows the start of its transaction");
+        match state {
+            State::Oracle(last) => view.field("timestamp", last),
+            State::Row(row) => {
+                view.field("lock", row.lock.map(|lock| lock.start));
+                view.field("versions", Vec::from_iter(row.versions.keys()));
+                view.optional("rolled_back", &row.rolled_back);
+            }
+            State::Client(client) => {
+                view.field("timestamp", client.last);
+                view.optional("program", client.work.as_ref().map(|work| &work.program));
+            }
         }
     }
 

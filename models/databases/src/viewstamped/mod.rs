@@ -191,7 +191,7 @@ impl Protocol for Viewstamped {
         view.field("last_normal", replica.last_normal.0);
         let log = view.log("log").commit(replica.commit as u64);
         for (number, request) in (1..).zip(&replica.log) {
-            log.entry(number, (), request);
+            log.entry(number, (), format_args!("{}#{}", request.client, request.serial.0));
         }
     }
 }

@@ -94,10 +94,12 @@ fn assert_descriptions_keep_the_steps<P: Saved>(checked: &Checked<P>) {
         (step.node, step.kind, step.from, receivers, is_idle, step.choices().map(str::to_string))
     };
     let play = Play::new(scenario, &file.steps);
-    let described = play.look(&play.look("").recorded.join(".")).steps;
+    // The page continues a trace with the run that does not converge.
+    let mut described = play.look(&play.look("").recorded.join(".")).steps;
     let mut in_full = render(scenario, &file.steps, Some(&file.invariant)).steps;
     in_full.truncate(file.steps.len());
     in_full.retain(|step| step.kind != StepKind::Start);
+    described.truncate(in_full.len());
     assert_eq!(
         Vec::from_iter(described.iter().map(|effect| outline(&effect.moment))),
         Vec::from_iter(in_full.iter().map(outline))
