@@ -22,9 +22,9 @@ pub use crate::scenario::failure::signed_error;
 // For the command line, `check-raft` and the grader.
 #[cfg(feature = "catalog")]
 pub use crate::catalog::list_parameter::ListParameter;
-pub use crate::counterexample::error::{what_has_changed, what_is_wrong};
+pub use crate::counterexample::error::{what_has_changed, what_is_wrong, what_is_wrong_in};
 pub use crate::counterexample::files::{
-    decoded, read, try_to_write, write_atomically, write_to_first_free, write_whole,
+    fitting_name, read, try_to_write, write_atomically, write_to_first_free, write_whole,
 };
 pub use crate::counterexample::listing::FolderListing;
 pub use crate::explain::notation::abbreviate;
@@ -36,8 +36,9 @@ pub use crate::system::explicit;
 pub use crate::testing::profile::profile_advice;
 pub use crate::testing::watch::LimitWatcher;
 pub use crate::util::names::choose_among;
-pub use crate::util::words::{count, escape_controls, invisible_character, printable, quantity};
-pub use crate::util::{columns, exact, shell};
+pub use crate::util::words::{count, escape_controls, printable, quantity, toml_advice};
+pub use crate::util::{columns, exact, input, shell};
+pub use splitbrain_text as text;
 
 // For the `play` page.
 #[cfg(feature = "live")]

@@ -6,11 +6,14 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use serde_json::value::RawValue;
 use serde_json::{Value, from_value, json};
 use splitbrain::catalog::{AnyModel, Request};
 use splitbrain::counterexample::FileError;
 use splitbrain::internal::exact;
-use splitbrain::internal::{read, what_is_wrong, write_whole};
+use splitbrain::internal::input::{FileKind, too_large};
+use splitbrain::internal::text::{MAX_RECORD_BYTES, shortened};
+use splitbrain::internal::{read, what_is_wrong_in, write_whole};
 use splitbrain::report::SimulateReport;
 use splitbrain::simulate::{Campaign, CampaignState, CampaignStateV1, Plans, Sampler, Until};
 
@@ -23,6 +26,8 @@ use crate::shard::Shard;
 const FORMAT: &str = "splitbrain-campaign";
 /// The version of the format written. Raise it for any new field.
 const VERSION: u64 = 2;
+/// The limit on the records of the user's programs, each of which lists the files that they read.
+const MAX_PROGRAMS_BYTES: usize = 64 << 20;
 /// The settings that a file leaves out if they are false.
 const FLAGS: [&str; 2] = ["twice", "keep_going"];
 
@@ -155,7 +160,7 @@ impl CampaignFile {
     /// # Errors
     /// The file cannot be read, is not a campaign file, or belongs to another campaign.
     pub(crate) fn load(&self, model: &str) -> Result<Option<SavedCampaign>, CliError> {
-        let text = match read(&self.path) {
+        let text = match read(&self.path, FileKind::Campaign) {
             Ok(text) => text,
             Err(FileError::Unreadable { source, .. })
                 if source.kind() == std::io::ErrorKind::NotFound =>
@@ -299,21 +304,38 @@ impl CampaignFile {
     /// Parses a file of any version, and verifies the checksum of a shard.
     fn decode(&self, text: &str) -> Result<File, CliError> {
         let path = self.path.display();
-        let malformed = |error| self.malformed(&error);
-        let value: Value = serde_json::from_str(text).map_err(malformed)?;
-        if value["format"] != FORMAT {
-            let found = value["format"].as_str().unwrap_or("nothing");
+        let malformed = |error| self.malformed(text, &error);
+        let fields: BTreeMap<String, &RawValue> = match serde_json::from_str(text) {
+            Err(error) if error.is_data() => BTreeMap::new(),
+            fields => fields.map_err(malformed)?,
+        };
+        let field = |name: &str| fields.get(name).map_or("null", |value| value.get());
+
+        let format: Option<String> = serde_json::from_str(field("format")).ok();
+        if format.as_deref() != Some(FORMAT) {
+            let found = shortened(format.as_deref().unwrap_or("nothing"));
             return Err(CliError(format!(
                 "{path} is not a campaign file: its field `format` says {found}, expected `{FORMAT}`; \
                  name a file that --campaign wrote, or a new one"
             )));
         }
 
+        // These have no type, so they take many times the memory of their text.
+        for (name, limit) in [("campaign", MAX_RECORD_BYTES), ("programs", MAX_PROGRAMS_BYTES)] {
+            if field(name).len() > limit {
+                let error = too_large(&format!("its field `{name}`"), limit as u64, "that field");
+                return Err(self.invalid(&error.to_string()));
+            }
+        }
+
         // Parse the text again, so that errors have a line and column.
-        let (is_damaged, file) = match value["version"].as_u64() {
+        let (is_damaged, file) = match field("version").parse::<u64>().ok() {
             Some(VERSION) => {
                 let file: File = serde_json::from_str(text).map_err(malformed)?;
-                (file.is_damaged(&value["books"])?, file)
+                // Only a shard has a checksum.
+                let results = if file.part.is_some() { field("books") } else { "null" };
+                let results: Value = serde_json::from_str(results).map_err(malformed)?;
+                (file.is_damaged(&results)?, file)
             }
             Some(1) => {
                 let old: File<CampaignStateV1> = serde_json::from_str(text).map_err(malformed)?;
@@ -405,11 +427,11 @@ impl CampaignFile {
         Ok(file)
     }
 
-    fn malformed(&self, error: &serde_json::Error) -> CliError {
+    fn malformed(&self, text: &str, error: &serde_json::Error) -> CliError {
         let path = self.path.display();
         let line = error.line();
         let column = error.column();
-        let what = what_is_wrong(error);
+        let what = what_is_wrong_in(text, error);
         CliError(format!("{path}, line {line}, column {column}: {what}; {START_OVER}"))
     }
 }

@@ -1,12 +1,13 @@
 //! Files named on the command line. `-` is standard input or output, and output paths are checked
 //! before the work starts.
 
-use std::io::{self, Read};
+use std::io;
 use std::path::{Path, PathBuf};
 
 use splitbrain::catalog::{AnyModel, Catalog};
 use splitbrain::counterexample::FileError;
-use splitbrain::internal::{decoded, read, try_to_write};
+use splitbrain::internal::input::{FileKind, Input};
+use splitbrain::internal::{read, try_to_write};
 
 use crate::arguments::{Command, SimulationFlags};
 use crate::session::CliError;
@@ -32,12 +33,11 @@ pub(crate) fn input_name(path: &Path) -> String {
 }
 
 /// Reads a file, and returns its name for messages and its text.
-pub(crate) fn read_input(path: &Path) -> Result<(String, String), CliError> {
+pub(crate) fn read_input(path: &Path, kind: FileKind) -> Result<(String, String), CliError> {
     if !is_stdio(path) {
-        return Ok((input_name(path), read(path)?));
+        return Ok((input_name(path), read(path, kind)?));
     }
-    let mut bytes = Vec::new();
-    let read = io::stdin().read_to_end(&mut bytes).and_then(|_| decoded(bytes));
+    let read = Input::new(io::stdin().lock(), kind).text();
     let text = read.map_err(|error| stdin_error(&error, "a file"))?;
     Ok((STANDARD_INPUT.to_string(), text))
 }
@@ -45,6 +45,9 @@ pub(crate) fn read_input(path: &Path) -> Result<(String, String), CliError> {
 /// Describes an error in reading standard input, which should have held `expected`.
 pub(crate) fn stdin_error(error: &io::Error, expected: &str) -> CliError {
     let remedy = match error.kind() {
+        io::ErrorKind::FileTooLarge | io::ErrorKind::InvalidData => {
+            return CliError(format!("cannot read {STANDARD_INPUT}: {error}"));
+        }
         io::ErrorKind::OutOfMemory => "give this process more memory".to_string(),
         _ => format!("give it {expected} as text"),
     };

@@ -226,11 +226,6 @@ pub(super) fn too_deep() -> String {
     format!("it reaches the limit of {MAX_DEPTH} levels of nesting")
 }
 
-/// Returns whether parsing failed at `serde_json`'s limit on nesting, which equals [`MAX_DEPTH`].
-pub(super) fn is_too_deep(error: &serde_json::Error) -> bool {
-    error.to_string().starts_with("recursion limit exceeded")
-}
-
 /// Returns whether a value has `levels` or more levels of arrays and objects.
 pub(super) fn reaches_depth(value: &Json, levels: usize) -> bool {
     let is_deep = |part| reaches_depth(part, levels - 1);

@@ -2,7 +2,10 @@
 
 use std::path::PathBuf;
 
+use splitbrain_text::{json_advice, shortened};
+
 use super::{FORMAT, VERSION, files};
+use crate::util::shape::MAX_DEPTH;
 
 /// An error in reading or writing a counterexample file.
 #[derive(Debug, thiserror::Error)]
@@ -40,8 +43,9 @@ pub enum FileError {
     },
     /// The file is JSON in another format.
     #[error(
-        "{place} is not a counterexample: its field `format` says `{found}`, expected \
-         `{FORMAT}`; name a file saved by splitbrain"
+        "{place} is not a counterexample: its field `format` says `{}`, expected \
+         `{FORMAT}`; name a file saved by splitbrain",
+        shortened(found)
     )]
     OtherFormat {
         /// The file.
@@ -58,7 +62,10 @@ pub enum FileError {
         found: u64,
     },
     /// A step is impossible regardless of the protocol's behaviour.
-    #[error("{place}, step {step} ({text}) is impossible: {why}; fix or remove that step")]
+    #[error(
+        "{place}, step {step} ({}) is impossible: {why}; fix or remove that step",
+        shortened(text)
+    )]
     ImpossibleStep {
         /// The file.
         place: String,
@@ -70,7 +77,7 @@ pub enum FileError {
         why: String,
     },
     /// Any other error, such as an unknown name.
-    #[error("{place}: {why}")]
+    #[error("{place}: {}", shortened(why))]
     Unknown {
         /// The file.
         place: String,
@@ -92,9 +99,23 @@ pub(super) fn other_version(found: u64) -> String {
 
 /// Returns the message of a JSON error without its position.
 pub fn what_is_wrong(error: &serde_json::Error) -> String {
+    if is_too_deep(error) {
+        return format!("values are nested more than {MAX_DEPTH} deep");
+    }
     let message = error.to_string();
-    let message = message.split(" at line ").next().unwrap_or_default();
-    if error.is_eof() { format!("{message}; is the file cut off?") } else { message.to_string() }
+    let message = shortened(message.split(" at line ").next().unwrap_or_default());
+    if error.is_eof() { format!("{message}; is the file cut off?") } else { message }
+}
+
+/// Like [`what_is_wrong`], but names the cause of a common syntax error in `text`.
+pub fn what_is_wrong_in(text: &str, error: &serde_json::Error) -> String {
+    let advice = json_advice(text, error.line(), error.column()).filter(|_| error.is_syntax());
+    advice.map_or_else(|| what_is_wrong(error), str::to_string)
+}
+
+/// Returns whether `serde_json` has reached its limit on nesting, which is [`MAX_DEPTH`].
+pub(crate) fn is_too_deep(error: &serde_json::Error) -> bool {
+    error.to_string().starts_with("recursion limit exceeded")
 }
 
 /// Like [`what_is_wrong`], for a saved value of one of the protocol's own types. If the error

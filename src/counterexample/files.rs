@@ -1,64 +1,37 @@
-//! Reads text files in any encoding that identifies itself, and writes them without losing their
-//! old contents on an error.
+//! Reads text files, and writes them without losing their old contents on an error.
 
 use std::fs::{self, File};
 use std::io::{Error, ErrorKind, Read, Result, Seek, Write};
 use std::path::{Path, PathBuf};
-use std::process;
-use std::sync::atomic::{AtomicU64, Ordering};
+
+use splitbrain_text::{head, tail};
 
 use super::FileError;
-use crate::util::folder::{create_dir_synced, parent_dir, sync_dir};
+use crate::util::folder::{create_dir_synced, create_temporary, parent_dir, sync_dir};
+use crate::util::input::{FileKind, Input};
+
+/// The length of a file's stem in bytes. File systems allow 255 for a name, including the number,
+/// the hash and the extension that may follow.
+const MAX_STEM_BYTES: usize = 200;
 
 /// Reads a text file in UTF-8, or in UTF-16 with a byte order mark.
 ///
 /// # Errors
 ///
-/// The file cannot be read or decoded.
-pub fn read(path: &Path) -> std::result::Result<String, FileError> {
-    fs::read(path)
-        .and_then(decoded)
+/// The file cannot be read or decoded, or exceeds a limit for its `kind`.
+pub fn read(path: &Path, kind: FileKind) -> std::result::Result<String, FileError> {
+    Input::open(path, kind)
+        .and_then(Input::text)
         .map_err(|source| FileError::Unreadable { path: path.to_path_buf(), source })
 }
 
-/// Decodes `bytes` as text and removes the byte order mark.
-///
-/// # Errors
-///
-/// The bytes are neither UTF-8 nor UTF-16 with a byte order mark.
-pub fn decoded(mut bytes: Vec<u8>) -> Result<String> {
-    let invalid = |message: String| Error::new(ErrorKind::InvalidData, message);
-    let utf_16 = |unit: fn([u8; 2]) -> u16| {
-        let units = bytes[2..].chunks(2).map(|pair| match pair {
-            [first, second] => unit([*first, *second]),
-            // An odd trailing byte becomes a lone surrogate, which fails to decode.
-            _ => 0xD800,
-        });
-        let mut text = String::new();
-        for ch in char::decode_utf16(units) {
-            let why =
-                "it has a UTF-16 byte order mark but is not valid UTF-16; save it as UTF-8 text";
-            let ch = ch.map_err(|_| invalid(why.to_string()))?;
-            text.try_reserve(ch.len_utf8())?;
-            text.push(ch);
-        }
-        Ok(text)
-    };
-    match bytes.as_slice() {
-        [0xFF, 0xFE, ..] => utf_16(u16::from_le_bytes),
-        [0xFE, 0xFF, ..] => utf_16(u16::from_be_bytes),
-        [0x1F, 0x8B, ..] => {
-            Err(invalid("it is compressed with gzip; unpack it first (gunzip)".to_string()))
-        }
-        [0xEF, 0xBB, 0xBF, ..] => {
-            bytes.drain(..3);
-            decoded(bytes)
-        }
-        _ => String::from_utf8(bytes).map_err(|error| {
-            let offset = error.utf8_error().valid_up_to() + 1;
-            invalid(format!("byte {offset} is not valid UTF-8; save it as UTF-8"))
-        }),
+/// Leaves out the middle of a `stem` that is too long for the name of a file.
+pub fn fitting_name(stem: String) -> String {
+    if stem.len() <= MAX_STEM_BYTES {
+        return stem;
     }
+    let half = MAX_STEM_BYTES / 2;
+    format!("{}_{}", head(&stem, half - 1), tail(&stem, half))
 }
 
 /// Returns advice for a read error whose message has none.
@@ -124,7 +97,7 @@ pub fn write_to_first_free(
                 return file.sync_parent().map(|()| path);
             }
         }
-        if path.is_file() && read(&path).is_ok_and(|existing| existing == text) {
+        if path.is_file() && read(&path, FileKind::Run).is_ok_and(|existing| existing == text) {
             return Ok(path);
         }
     }
@@ -257,19 +230,8 @@ impl Drop for TempFile {
 }
 
 impl TempFile {
-    /// Creates a file with an unused name in `folder`.
     fn new_in(folder: &Path) -> Result<TempFile> {
-        static NEXT_ID: AtomicU64 = AtomicU64::new(0);
-        loop {
-            let number = NEXT_ID.fetch_add(1, Ordering::Relaxed);
-            let path = folder.join(format!(".splitbrain-{}-{number}", process::id()));
-            match File::create_new(&path) {
-                Ok(file) => return Ok(TempFile { path, file }),
-                // Left by a process that was killed.
-                Err(error) if error.kind() == ErrorKind::AlreadyExists => {}
-                Err(error) => return Err(error),
-            }
-        }
+        create_temporary(folder).map(|(path, file)| TempFile { path, file })
     }
 
     fn rename_to(mut self, path: &Path) -> Result<()> {

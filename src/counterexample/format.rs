@@ -6,10 +6,9 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 use serde_json::value::RawValue;
 
-use crate::counterexample::error::other_version;
+use crate::counterexample::error::{other_version, what_is_wrong_in};
 use crate::counterexample::{
     Counterexample, FORMAT, FileError, FoundBy, Recorded, VERSION, ViolationKind, what_has_changed,
-    what_is_wrong,
 };
 use crate::protocol::{Links, Protocol, Saved, Step};
 use crate::scenario::connections::advice_on_other_links;
@@ -38,6 +37,13 @@ pub struct Header {
     pub parameters: BTreeMap<String, u64>,
 }
 
+/// The fields that every version of a saved file has.
+#[derive(Deserialize)]
+pub(crate) struct Kind {
+    pub(crate) format: String,
+    pub(crate) version: u64,
+}
+
 impl Header {
     /// Parses the header. `file_name` names the file in errors.
     ///
@@ -46,11 +52,6 @@ impl Header {
     /// The text is not a counterexample, or is from a newer release.
     #[inline]
     pub fn parse(text: &str, file_name: &str) -> Result<Header, FileError> {
-        #[derive(Deserialize)]
-        struct Kind {
-            format: String,
-            version: u64,
-        }
         let kind: Kind = parse_at(text, file_name)?;
         if kind.format != FORMAT {
             return Err(FileError::OtherFormat {
@@ -72,7 +73,7 @@ fn parse_at<'a, T: Deserialize<'a>>(text: &'a str, file_name: &str) -> Result<T,
     serde_json::from_str(text).map_err(|error| {
         let (line, column, what) = match merge_conflict(text) {
             Some(line) => (line, 1, "an unresolved merge conflict starts here".to_string()),
-            None => (error.line(), error.column(), what_is_wrong(&error)),
+            None => (error.line(), error.column(), what_is_wrong_in(text, &error)),
         };
         FileError::Malformed { place: file_name.to_string(), line, column, what }
     })

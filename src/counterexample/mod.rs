@@ -11,7 +11,7 @@ mod faults;
 pub(crate) mod files;
 pub(crate) mod findings;
 pub(crate) mod finish;
-mod format;
+pub(crate) mod format;
 mod hints;
 pub(crate) mod listing;
 mod recorded;
@@ -34,12 +34,11 @@ use crate::simulate::{Rerun, RunId};
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyProtocol, TypedCodec, typed_steps, untyped_steps};
 use crate::util::exact;
+use crate::util::input::FileKind;
 
 pub use crate::scenario::failure::ViolationKind;
 pub use error::FileError;
 pub(crate) use error::{what_has_changed, what_is_wrong};
-#[cfg(feature = "conformance")]
-pub(crate) use files::decoded;
 pub(crate) use files::{read, write_to_first_free, write_whole};
 pub use format::Header;
 pub(crate) use format::{parse, parse_for};
@@ -256,7 +255,7 @@ impl<P: Saved> Counterexample<P> {
     ///
     /// The file cannot be read, or is not a valid counterexample of this protocol.
     pub fn load(path: &Path) -> Result<Counterexample<P>, FileError> {
-        Self::parse(&read(path)?, &path.display().to_string())
+        Self::parse(&read(path, FileKind::Run)?, &path.display().to_string())
     }
 
     /// Parses a counterexample. `file_name` names the file in errors.

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use crate::counterexample::files::{fitting_name, read};
 use crate::counterexample::{
     Counterexample, FileError, Header, parse, write_to_first_free, write_whole,
 };
@@ -13,6 +14,7 @@ use crate::explain::{Highlights, RenderedTrace};
 use crate::play::Play;
 use crate::system::untyped::AnyScenario;
 use crate::testing::watch::LimitWatcher;
+use crate::util::input::FileKind;
 use crate::util::shell;
 use crate::util::words::{printable, stable_hash};
 
@@ -103,7 +105,7 @@ pub(super) fn kept_folder(scenario: &AnyScenario, file: &Counterexample) -> Kept
         let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
         BTreeSet::from_iter(entries.map(|entry| entry.path()))
     };
-    let text = |path: &PathBuf| std::fs::read_to_string(path).unwrap_or_default();
+    let text = |path: &PathBuf| read(path, FileKind::Run).unwrap_or_default();
     let scenario_of = |path: &PathBuf| Header::parse(&text(path), "").map(|it| it.scenario);
     let kept = entries(&package_folder().join(KEPT));
 
@@ -156,10 +158,10 @@ pub(super) fn file_stem(scenario: &str, invariant: &str) -> String {
     portable(&format!("{scenario}-{invariant}"))
 }
 
-/// Replaces the characters that some file systems reserve with `_`.
+/// Replaces the characters that some file systems reserve with `_`, and shortens a long name.
 fn portable(name: &str) -> String {
     let is_reserved = |ch: char| ch.is_control() || r#"/\<>:"|?*"#.contains(ch);
-    name.replace(is_reserved, "_")
+    fitting_name(name.replace(is_reserved, "_"))
 }
 
 /// Returns a page that steps through the counterexample, unless it is a stalled run or too long.

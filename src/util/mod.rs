@@ -6,6 +6,7 @@
 //!   such values.
 //! - `columns`: the width of text in a terminal, and wrapping.
 //! - `names`, `words`, `shell`: suggestions, plurals and quoting for messages.
+//! - `input`: decodes files, within limits on their size.
 //! - `errors`: what the error types share.
 //! - `function_id`: identifies a user's function across processes.
 //! - `exact`: large integers in JSON; `folder`: folders that survive a power failure.
@@ -17,6 +18,7 @@ pub mod exact;
 pub(crate) mod folder;
 pub(crate) mod function_id;
 pub(crate) mod graph;
+pub mod input;
 pub(crate) mod lists;
 pub(crate) mod names;
 pub(crate) mod offset_index;

@@ -32,16 +32,29 @@ pub(crate) fn to_strings(items: &[impl ToString]) -> Vec<String> {
     items.iter().map(ToString::to_string).collect()
 }
 
+/// Returns what the message of an error in the TOML `text` leaves out, as a suffix for it.
+#[inline]
+pub fn toml_advice(text: &str, error: &toml::de::Error) -> String {
+    // The parser has no kinds of error, and does not name its limit.
+    if ["recursion limit", "cannot recurse"].iter().any(|it| error.message().starts_with(it)) {
+        return "; values may be nested 80 deep".to_string();
+    }
+    error.span().map_or(String::new(), |span| invisible_character(text, span.start))
+}
+
 /// Names the first invisible character on the line of a syntax error at `offset`, as a suffix for
 /// its message. Returns an empty string if there is none.
 #[inline]
-pub fn invisible_character(text: &str, offset: usize) -> String {
+fn invisible_character(text: &str, offset: usize) -> String {
     let start = text.get(..offset).and_then(|before| before.rfind('\n')).map_or(0, |end| end + 1);
     let mut line = text[start..].chars().take_while(|ch| *ch != '\n');
     let is_invisible = |ch: &char| {
         !ch.is_ascii() && ch.is_whitespace()
             || matches!(ch, '\u{200B}'..='\u{200F}' | '\u{2060}' | '\u{FEFF}')
     };
+    if line.clone().any(|ch| ch == '\0') {
+        return format!("; {}", splitbrain_text::NUL_ADVICE);
+    }
     line.find(is_invisible).map_or(String::new(), |ch| {
         let name = if ch == '\u{A0}' { "a no-break space" } else { "an invisible character" };
         format!("; this line has {name} (U+{:04X}), so type it again", u32::from(ch))

@@ -316,11 +316,21 @@ fn only_one_file_measures_and_wraps_text() {
 }
 
 #[test]
+fn only_one_file_decodes_text() {
+    let decoders = ["encoding_rs", "from_utf16", "from_utf16_lossy", "utf8_chunks"];
+    assert_eq!(with_words(&sources("src"), &decoders), ["src/util/input.rs"]);
+    for folder in ["cli/src", "crates/histories/src", "crates/cluster/src"] {
+        assert_eq!(with_words(&sources(folder), &decoders), [""; 0], "use `Input`");
+    }
+}
+
+#[test]
 fn dependencies_point_one_way() {
     let names = ["splitbrain-invariants", "splitbrain", "splitbrain-models", "splitbrain-cli"];
     // Each manifest, with the number of leading `names` that it may depend on.
     let manifests = [
         ("crates/macros/Cargo.toml", 0),
+        ("crates/text/Cargo.toml", 0),
         ("invariants/Cargo.toml", 0),
         ("crates/histories/Cargo.toml", 1),
         ("Cargo.toml", 1),

@@ -11,7 +11,6 @@ use super::linearize::{Limits, initial, report_incomplete_read};
 use crate::arguments::CheckIsolation;
 use crate::print::isolation::IsolationReport;
 use crate::print::{Page, count};
-use crate::progress::Watcher;
 use crate::session::{CliError, Session};
 
 /// Checks a history at the requested level, finds the strongest levels that hold, and prints both.
@@ -26,8 +25,7 @@ pub(super) fn check_isolation(
     };
     let to_error = |error: ParseError| CliError(format!("{name}: {error}"));
     let initial = initial(flags.initial.as_deref())?;
-    let mut limits =
-        Limits::new(Watcher::new("check-isolation", &flags.resources, session.progress)?, "step");
+    let mut limits = Limits::new("check-isolation", &flags.resources, session.progress, "step")?;
     let records = Records::read_transactions_while(&text, &mut || limits.allow(None));
     drop(text);
     let mut notes = Vec::new();

@@ -10,7 +10,7 @@ use crate::arguments::{CheckLog, Invocation};
 use crate::files::{input_name, is_stdio, stdin_error};
 use crate::print::command::Command;
 use crate::print::{Page, Tone};
-use crate::progress::Watcher;
+use crate::progress::{Watcher, memory_limit};
 use crate::session::{CliError, Session};
 
 /// The longest conforming run that is drawn as a diagram. For other runs, the last steps are
@@ -81,6 +81,7 @@ pub(super) fn check_log(
 
 fn read_log(flags: &CheckLog) -> Result<Log, CliError> {
     let mut log = Log::default().names(&flags.names);
+    log = memory_limit(&flags.resources).into_iter().fold(log, Log::memory);
     for path in &flags.logs {
         log = if is_stdio(path) {
             log.and_reader(&input_name(path), std::io::stdin())

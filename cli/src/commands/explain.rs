@@ -3,6 +3,7 @@
 use serde_json::json;
 use splitbrain::catalog::AnyModel;
 use splitbrain::explain::RenderedTrace;
+use splitbrain::internal::input::FileKind;
 use splitbrain::internal::write_whole;
 
 use crate::arguments::{Explain, Format};
@@ -12,7 +13,7 @@ use crate::session::{CliError, Session, exit};
 
 /// Renders a file.
 pub(super) fn explain(session: &mut Session<'_>, explain: &Explain) -> Result<u8, CliError> {
-    let (source, text) = read_input(&explain.file)?;
+    let (source, text) = read_input(&explain.file, FileKind::Run)?;
     let model = crate::programs::open(session, &explain.programs, &text, &source)?;
     let output = render(model, explain.format, &text, &source, session.width())?;
     let out = explain.out.as_deref().filter(|path| !is_stdio(path));
@@ -79,7 +80,11 @@ pub(super) fn render(
 
 /// Returns whether a file holds a stalled run rather than a list of steps.
 fn contains_run(text: &str) -> bool {
-    serde_json::from_str::<serde_json::Value>(text).is_ok_and(|file| !file["run"].is_null())
+    #[derive(serde::Deserialize)]
+    struct File {
+        run: Option<serde::de::IgnoredAny>,
+    }
+    serde_json::from_str(text).is_ok_and(|file: File| file.run.is_some())
 }
 
 /// Returns the diagram, followed by the list of steps.

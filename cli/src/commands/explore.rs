@@ -255,9 +255,12 @@ pub(super) fn name_promised(
 /// Joins the processes that a file lists.
 #[cfg(feature = "hosts")]
 fn join(session: &mut Session<'_>, file: &Path, me: usize) -> Result<Arc<dyn Peers>, CliError> {
-    let (name, text) = crate::files::read_input(file)?;
-    let hosts: splitbrain_hosts::Hosts =
-        text.parse().map_err(|reason| CliError(format!("{name}: {reason}")))?;
+    use splitbrain::internal::{input::FileKind, text::shortened};
+
+    let (name, text) = crate::files::read_input(file, FileKind::Settings)?;
+    let hosts: splitbrain_hosts::Hosts = text
+        .parse()
+        .map_err(|reason: String| CliError(format!("{name}: {}", shortened(&reason))))?;
     if session.progress && me < hosts.processes() {
         session.eprintln(&format!("process {me} waits up to two minutes for the others of {name}"));
     }

@@ -1,12 +1,14 @@
-//! Loads the text of a history, unless it is larger than the memory limit.
+//! Loads the text of a history, within the limits on its size and on memory.
 
 use std::fs::File;
-use std::io::{self, ErrorKind, Read};
+use std::io::{self, BufReader, ErrorKind, Read};
 use std::path::Path;
 
 use flate2::read::MultiGzDecoder;
 use splitbrain::counterexample::FileError;
-use splitbrain::internal::{LimitReached, decoded};
+use splitbrain::internal::LimitReached;
+use splitbrain::internal::input::{Decoded, FileKind, GZIP_MAGIC, Input};
+use splitbrain_histories::first_undecoded_line;
 
 use crate::arguments::ResourceLimits;
 use crate::files::{input_name, is_stdio, stdin_error};
@@ -34,14 +36,14 @@ pub(super) fn read_history(
         path.to_path_buf()
     };
     let (name, max) = (input_name(&file), memory_limit(resources).unwrap_or(u64::MAX));
-    let bytes = if is_stdio(path) {
-        read_below(max, io::stdin(), Vec::new())
+    let decoded = if is_stdio(path) {
+        decode(io::stdin(), 0, max)
     } else {
-        read_file(&file, max)
+        File::open(&file).and_then(|file| decode(&file, file.metadata()?.len(), max))
     };
-    match bytes.and_then(|bytes| unpack(bytes, max)).and_then(latin1_to_utf8).and_then(decoded) {
+    match decoded.and_then(with_intact_events) {
         Ok(text) => Ok((name, Ok(text))),
-        Err(error) if error.kind() == ErrorKind::FileTooLarge => {
+        Err(error) if error.kind() == ErrorKind::QuotaExceeded => {
             Ok((name, Err(describe_limit(LimitReached::Memory(max), resources.memory.is_none()))))
         }
         Err(error) if is_stdio(path) => Err(stdin_error(&error, "a history")),
@@ -49,25 +51,20 @@ pub(super) fn read_history(
     }
 }
 
-fn read_file(path: &Path, max: u64) -> io::Result<Vec<u8>> {
-    let (file, mut bytes) = (File::open(path)?, Vec::new());
-    bytes.try_reserve_exact(file.metadata()?.len() as usize)?;
-    read_below(max, file, bytes)
-}
-
-/// Reads fewer than `max` bytes. In a container no allocation fails: the process would be killed.
-fn read_below(max: u64, source: impl Read, mut bytes: Vec<u8>) -> io::Result<Vec<u8>> {
-    let length = source.take(max).read_to_end(&mut bytes)? as u64;
-    if length < max { Ok(bytes) } else { Err(ErrorKind::FileTooLarge.into()) }
-}
-
-/// Decompresses a file if it is gzipped.
-fn unpack(bytes: Vec<u8>, max: u64) -> io::Result<Vec<u8>> {
-    if !bytes.starts_with(&[0x1F, 0x8B]) {
-        return Ok(bytes);
+/// Decodes a source of at least `length` bytes, and decompresses it if it is gzipped.
+fn decode(mut source: impl Read, length: u64, memory: u64) -> io::Result<Decoded> {
+    let mut magic = Vec::new();
+    source.by_ref().take(GZIP_MAGIC.len() as u64).read_to_end(&mut magic)?;
+    let source = magic.as_slice().chain(source);
+    if magic != GZIP_MAGIC {
+        let input = Input::new(BufReader::new(source), FileKind::History).of_length(length);
+        return input.within(Some(memory)).lossy();
     }
-    read_below(max, MultiGzDecoder::new(bytes.as_slice()), Vec::new()).map_err(|error| {
-        if matches!(error.kind(), ErrorKind::FileTooLarge | ErrorKind::OutOfMemory) {
+
+    let input = Input::new(BufReader::new(MultiGzDecoder::new(source)), FileKind::History);
+    input.within(Some(memory)).lossy().map_err(|error| {
+        use ErrorKind::{FileTooLarge, OutOfMemory, QuotaExceeded};
+        if matches!(error.kind(), FileTooLarge | OutOfMemory | QuotaExceeded) {
             return error;
         }
         let message = format!("it is an incomplete gzip file ({error}); copy it again");
@@ -75,17 +72,11 @@ fn unpack(bytes: Vec<u8>, max: u64) -> io::Result<Vec<u8>> {
     })
 }
 
-/// Reads bytes that are not UTF-8 as Latin-1, because Java on Windows logs in a legacy encoding. A
-/// replacement character would make different values equal. UTF-16 and binary files are unchanged.
-fn latin1_to_utf8(bytes: Vec<u8>) -> io::Result<Vec<u8>> {
-    if str::from_utf8(&bytes).is_ok() || bytes.contains(&0) {
-        return Ok(bytes);
+/// Returns the text, unless an event has lost a byte: different values could then be equal. Other
+/// lines of a log may, because Java on Windows writes them in a legacy encoding.
+fn with_intact_events(decoded: Decoded) -> io::Result<String> {
+    match decoded.invalid_line.and_then(|_| first_undecoded_line(&decoded.text)) {
+        Some(line) => Err(decoded.error_at(line)),
+        None => Ok(decoded.text),
     }
-    let mut text = String::new();
-    text.try_reserve_exact(bytes.len() + bytes.iter().filter(|byte| !byte.is_ascii()).count())?;
-    for chunk in bytes.utf8_chunks() {
-        text.push_str(chunk.valid());
-        text.extend(chunk.invalid().iter().copied().map(char::from));
-    }
-    Ok(text.into_bytes())
 }

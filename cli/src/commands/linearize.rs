@@ -2,6 +2,7 @@
 
 use std::hint::black_box;
 
+use splitbrain::internal::LimitReached;
 use splitbrain::internal::memory::resident;
 use splitbrain::{Evidence, Omission};
 use splitbrain_histories::objects::{Options, check_owned};
@@ -9,10 +10,10 @@ use splitbrain_histories::{Datum, value};
 
 use super::CheckOutput;
 use super::history_file::read_history;
-use crate::arguments::Linearize;
+use crate::arguments::{Linearize, ResourceLimits};
 use crate::print::linearize::{heading, report};
 use crate::print::{Page, count};
-use crate::progress::Watcher;
+use crate::progress::{Watcher, describe_limit, memory_limit};
 use crate::session::{CliError, Session};
 
 /// Checks a history and prints the verdict.
@@ -31,8 +32,7 @@ pub(super) fn linearize(session: &mut Session<'_>, flags: &Linearize) -> Result<
     options.sort = flags.sort;
     options.ok_false = flags.ok_false;
     options.fail_is_refusal = flags.fail_is_refusal;
-    let mut limits =
-        Limits::new(Watcher::new("linearize", &flags.resources, session.progress)?, "state");
+    let mut limits = Limits::new("linearize", &flags.resources, session.progress, "state")?;
     let result = check_owned(text, &options, &mut |states| {
         if let Some(max) = flags.states.filter(|max| states >= Some(*max)) {
             limits
@@ -50,7 +50,8 @@ pub(super) fn linearize(session: &mut Session<'_>, flags: &Linearize) -> Result<
     CheckOutput { page, value, code, save_error: None }.print(session)
 }
 
-/// The number of calls of [`Limits::allow`] after which it checks that memory can still be allocated.
+/// The number of calls of [`Limits::allow`] after which it measures the memory. The watcher does so
+/// ten times a second, in which one large event can fill hundreds of megabytes.
 const PROBE_PERIOD: u64 = 4096;
 
 /// Applies `--time` and `--memory` to all phases of a check. A limit that was reached stays reached.
@@ -62,19 +63,29 @@ pub(super) struct Limits {
     calls: u64,
     /// The resident memory at the start, in bytes.
     initial_memory: u64,
+    /// The limit on memory, in bytes.
+    memory: Option<u64>,
+    is_default_memory: bool,
     reached: Option<String>,
 }
 
 impl Limits {
-    pub(super) fn new(watcher: Watcher, unit: &'static str) -> Limits {
-        Limits {
-            watcher,
+    pub(super) fn new(
+        title: &str,
+        resources: &ResourceLimits,
+        shows_progress: bool,
+        unit: &'static str,
+    ) -> Result<Limits, CliError> {
+        Ok(Limits {
+            watcher: Watcher::new(title, resources, shows_progress)?,
             unit,
             count: 0,
             calls: 0,
             initial_memory: resident().unwrap_or(0),
+            memory: memory_limit(resources),
+            is_default_memory: resources.memory.is_none(),
             reached: None,
-        }
+        })
     }
 
     /// Returns whether the check may continue. `count` is `None` outside the search.
@@ -84,18 +95,22 @@ impl Limits {
             self.reached = self.watcher.report_count(self.count, self.unit);
         }
         self.calls += 1;
-        if self.reached.is_none() && self.calls.is_multiple_of(PROBE_PERIOD) && !self.can_grow() {
-            self.reached =
-                Some("out of memory (the system allows no more; see `ulimit -a`)".into());
+        if self.reached.is_none() && self.calls.is_multiple_of(PROBE_PERIOD) {
+            self.reached = self.lack_of_memory();
         }
         self.reached.is_none()
     }
 
-    /// Returns whether the data of the check could double, as a list does at once. A failed allocation
-    /// would abort the process before the watcher sees it.
-    fn can_grow(&self) -> bool {
-        let used = resident().unwrap_or(0).saturating_sub(self.initial_memory);
-        black_box(&mut Vec::<u8>::new()).try_reserve_exact(used as usize).is_ok()
+    /// Returns the reason to stop if the memory is used up, or if the data of the check could not
+    /// double, as a list does at once. A failed allocation would abort the process.
+    fn lack_of_memory(&self) -> Option<String> {
+        let resident = resident().unwrap_or(0);
+        if let Some(limit) = self.memory.filter(|limit| resident >= *limit) {
+            return Some(describe_limit(LimitReached::Memory(limit), self.is_default_memory));
+        }
+        let used = resident.saturating_sub(self.initial_memory);
+        let is_refused = black_box(&mut Vec::<u8>::new()).try_reserve_exact(used as usize).is_err();
+        is_refused.then(|| "out of memory (the system allows no more; see `ulimit -a`)".into())
     }
 
     /// Clears the progress line, and returns the limit that was reached.

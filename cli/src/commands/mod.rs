@@ -37,6 +37,7 @@ mod warnings;
 
 use serde_json::Value;
 use splitbrain::catalog::{AnyModel, Request};
+use splitbrain::internal::fitting_name;
 
 use crate::arguments::{Check, Command, Explore, Invocation};
 use crate::files::check_outputs;
@@ -124,5 +125,5 @@ fn title(model: &dyn AnyModel, request: &Request) -> String {
 
 /// Returns the file name of a counterexample, without an extension.
 fn file_name(model: &str, label: &str, invariant: &str) -> String {
-    format!("{model}-{label}-{invariant}").replace(['/', '\\', ' '], "-")
+    fitting_name(format!("{model}-{label}-{invariant}").replace(['/', '\\', ' '], "-"))
 }

@@ -4,6 +4,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 use serde_json::json;
+use splitbrain::internal::input::FileKind;
 use splitbrain_page::Subject;
 
 use super::simulate::{plans, scenario_name};
@@ -83,7 +84,7 @@ fn subject(
             play.subject
         )));
     }
-    let (source, text) = read_input(path)?;
+    let (source, text) = read_input(path, FileKind::Run)?;
     let model = crate::programs::open(session, &play.programs, &text, &source)?;
     if play.without_bug {
         return Ok(model.play_without_bug(&text, &source)?.into());

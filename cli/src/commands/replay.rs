@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use splitbrain::engine::{Interrupt, Observer, Progress};
+use splitbrain::internal::input::FileKind;
 use splitbrain::internal::{FolderListing, ReplayDetails};
 use splitbrain::report::{Recheck, ReplayOutcome, ReplayReport};
 
@@ -36,7 +37,7 @@ pub(super) fn replay(session: &mut Session<'_>, replay: &Replay) -> Result<u8, C
         }
         let gap = if index > 0 { "\n" } else { "" };
         let result = Interrupt::default().run(|| {
-            let (path, text) = read_input(file)?;
+            let (path, text) = read_input(file, FileKind::Run)?;
             Ok::<_, CliError>((replay_file(session, replay, &text, &path)?, path))
         });
         match result {

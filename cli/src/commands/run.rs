@@ -9,6 +9,7 @@ use splitbrain::catalog::{AnyModel, Request};
 use splitbrain::counterexample::FoundBy;
 use splitbrain::engine::Observer;
 use splitbrain::internal::escape_controls;
+use splitbrain::internal::input::FileKind;
 use splitbrain::invariants::interrupt::abandon;
 use splitbrain::simulate::{Plans, Preset, record};
 use splitbrain_cluster::{Cluster, LogLine, collect_logs};
@@ -93,7 +94,7 @@ fn select_saved_run(
     path: &Path,
     flags: &mut SimulationFlags,
 ) -> Result<(), CliError> {
-    let (source, text) = read_input(path)?;
+    let (source, text) = read_input(path, FileKind::Run)?;
     let FoundBy::Simulate { seed, run } = cluster.counterexample(&text, &source)?.found_by else {
         return Err(CliError(format!("{source} names no simulated run; omit --retry")));
     };

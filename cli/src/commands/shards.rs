@@ -8,6 +8,7 @@ use std::time::Duration;
 use serde_json::json;
 use splitbrain::catalog::{AnyModel, Error, Request};
 use splitbrain::engine::{Observer, Progress};
+use splitbrain::internal::input::FileKind;
 use splitbrain::internal::read;
 use splitbrain::simulate::{Campaign, CampaignState, RunId, Sampler};
 use splitbrain::{Evidence, Omission, Violation};
@@ -72,7 +73,7 @@ pub(super) fn run(
     let mut digests = Vec::new();
     let mut prior_elapsed = Duration::ZERO;
     if path.exists() {
-        let saved = campaign_file.read_shard(&read(path)?, model.name())?;
+        let saved = campaign_file.read_shard(&read(path, FileKind::Campaign)?, model.name())?;
         if saved.shard != shard {
             let reason = format!("{file_name} is shard {}, not {shard}", saved.shard);
             return Err(CliError(format!("{reason}; give each shard a file of its own")));
@@ -312,7 +313,7 @@ fn read_all(
 ) -> Result<BTreeMap<u16, (String, ShardResults)>, CliError> {
     let mut parts: BTreeMap<u16, (String, ShardResults)> = BTreeMap::new();
     for path in paths {
-        let (file_name, text) = read_input(path)?;
+        let (file_name, text) = read_input(path, FileKind::Campaign)?;
         let campaign_file = CampaignFile::new(
             Path::new(&file_name),
             model,

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use serde_json::json;
 use splitbrain::catalog::Error;
+use splitbrain::internal::input::FileKind;
 use splitbrain::internal::write_whole;
 use splitbrain::shrink::{EarlyStop, Effort};
 use splitbrain::{Evidence, Omission};
@@ -17,7 +18,7 @@ use crate::session::{CliError, Session, file_text};
 
 /// Shrinks a file, and saves the result next to it or to `--out`.
 pub(super) fn shrink(session: &mut Session<'_>, shrink: &Shrink) -> Result<u8, CliError> {
-    let (source, text) = read_input(&shrink.file)?;
+    let (source, text) = read_input(&shrink.file, FileKind::Run)?;
     let path = shrink.out.clone().map_or_else(|| default_output(&shrink.file), Ok)?;
     let path = Some(path).filter(|path| !is_stdio(path));
     let model = crate::programs::open(session, &shrink.programs, &text, &source)?;

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use serde_json::json;
 use splitbrain::catalog::{AnyModel, Engine, Error, Request};
+use splitbrain::internal::input::FileKind;
 use splitbrain::internal::memory::cores;
 use splitbrain::shrink::Effort;
 use splitbrain::simulate::{Campaign, Plans, Preset, RunId, Sampler};
@@ -194,7 +195,7 @@ pub(super) fn plans(
     let Some(path) = file else {
         return Ok(preset.map_or(Plans::Drawn, Plans::Preset));
     };
-    let (source, text) = read_input(Path::new(path))?;
+    let (source, text) = read_input(Path::new(path), FileKind::Settings)?;
     let values = text.lines().filter_map(|line| line.split('#').next());
     for warning in values.flat_map(|line| line.split(['"', '\''])).filter_map(month_warning) {
         session.eprintln(&warning);

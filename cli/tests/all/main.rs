@@ -29,6 +29,7 @@ mod parameters;
 mod pictures;
 mod play;
 mod process;
+mod readers;
 mod recorded;
 mod ruled_out;
 mod saved;

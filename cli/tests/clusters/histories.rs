@@ -4,6 +4,7 @@ use std::fs;
 
 use serde_json::json;
 use test_support::deadline::TimedCommand;
+use test_support::golden::pin;
 
 use super::{Project, exit};
 
@@ -40,6 +41,21 @@ fn a_counter_is_checked_after_an_outage() {
 fn a_run_may_have_thousands_of_operations() {
     let operations = (1..=1_100).flat_map(|total| [("ok", "add", 1), ("ok", "read", total)]);
     counter(operations).expect(exit::HOLDS, RUN);
+}
+
+#[test]
+fn a_large_or_deep_cluster_file_is_refused_in_a_few_lines() {
+    let project = Project::new(&[]);
+    fs::write(project.path("deep"), format!("nodes = {}", "[".repeat(100_000))).unwrap();
+    fs::File::create(project.path("large")).unwrap().set_len(500 << 20).unwrap();
+    for file in ["deep", "large"] {
+        let script = format!(r#"ulimit -d 100000; ulimit -t 60; "$0" run {file}"#);
+        let mut shell = std::process::Command::new("sh");
+        shell.args(["-c", &script, env!("CARGO_BIN_EXE_splitbrain")]).current_dir(&project.0);
+        let output = shell.output_in_time().unwrap();
+        assert_eq!(output.status.code(), Some(exit::ERROR.into()), "{file}");
+        pin(&String::from_utf8_lossy(&output.stderr));
+    }
 }
 
 #[test]

@@ -5,7 +5,8 @@ use std::num::NonZeroU32;
 
 use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
-use splitbrain::internal::invisible_character;
+use splitbrain::internal::text::shortened;
+use splitbrain::internal::toml_advice;
 use splitbrain::{Span, data};
 use splitbrain_histories::objects::Object;
 use splitbrain_process::FileSystem;
@@ -307,16 +308,28 @@ impl From<Duration> for String {
     }
 }
 
+/// The length in bytes up to which the line of an error is quoted.
+const MAX_QUOTED: usize = 200;
+
+/// Describes an error in `text`, with its line unless that is long.
+fn describe(text: &str, error: &toml::de::Error) -> String {
+    let advice = toml_advice(text, error);
+    let before = error.span().and_then(|span| text.get(..span.start)).unwrap_or_default();
+    let start = before.rfind('\n').map_or(0, |end| end + 1);
+    let quoted = text[start..].lines().next().unwrap_or_default();
+    if quoted.len() <= MAX_QUOTED {
+        return format!("{}{advice}", error.to_string().trim_end());
+    }
+    let (line, column) = (before.matches('\n').count() + 1, before[start..].chars().count() + 1);
+    format!("line {line}, column {column}: {}{advice}", shortened(error.message()))
+}
+
 impl ClusterFile {
     pub fn parse(text: &str) -> Result<ClusterFile, String> {
         // Multi-line strings become commands and configuration files.
         let text = &text.replace("\r\n", "\n");
-        let mut file: ClusterFile = toml::from_str(text).map_err(|error| {
-            let hint = error.span().map(|span| invisible_character(text, span.start));
-            compose::advice(text).unwrap_or_else(|| {
-                format!("{}{}", error.to_string().trim_end(), hint.unwrap_or_default())
-            })
-        })?;
+        let mut file: ClusterFile = toml::from_str(text)
+            .map_err(|error| compose::advice(text).unwrap_or_else(|| describe(text, &error)))?;
         compose::refuse_escaped_dollars(&file)?;
         file.validate_hosts()?;
         file.validate_services()?;

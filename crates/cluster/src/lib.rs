@@ -33,7 +33,9 @@ use std::path::{Path, PathBuf};
 
 use splitbrain::catalog::{AnyModel, Scenarios};
 use splitbrain::counterexample::{Counterexample, FileError, Header};
+use splitbrain::internal::input::FileKind;
 use splitbrain::internal::read;
+use splitbrain::internal::text::shortened;
 use splitbrain::{Protocol, Scenario};
 use splitbrain_process::executable::Difference;
 use splitbrain_process::{Executable, Process};
@@ -93,8 +95,12 @@ impl Cluster {
     }
 
     fn load_with(path: &Path, has_faults: bool) -> Result<Cluster, Error> {
-        let invalid = |reason| Error::Invalid { path: path.to_path_buf(), reason };
-        let mut file = file::ClusterFile::parse(&read(path)?).map_err(invalid)?;
+        let invalid = |reason: String| {
+            let lines = Vec::from_iter(reason.lines().map(shortened));
+            Error::Invalid { path: path.to_path_buf(), reason: lines.join("\n") }
+        };
+        let mut file =
+            file::ClusterFile::parse(&read(path, FileKind::Settings)?).map_err(invalid)?;
         if !has_faults {
             file.faults = file.faults.disabled();
         }

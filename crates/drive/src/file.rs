@@ -3,6 +3,7 @@
 use std::io::{self, Error, ErrorKind};
 use std::path::PathBuf;
 
+use splitbrain::internal::input::{FileKind, Input};
 use splitbrain::internal::{what_has_changed, write_atomically};
 use splitbrain::serde::Serialize;
 use splitbrain::serde::de::DeserializeOwned;
@@ -29,14 +30,15 @@ impl<P: Protocol<State: Serialize + DeserializeOwned>> File<P> {
         let invalid = |message: String| {
             Error::new(ErrorKind::InvalidData, format!("{} {message}", path.display()))
         };
-        let saved = match std::fs::read(&path) {
+        let saved = match Input::open(&path, FileKind::State).and_then(Input::text) {
             Ok(text) => {
-                let (owner, state) = decode::<Identity, P::State>(&text).map_err(|error| {
-                    let line = error.line();
-                    let column = error.column();
-                    let message = what_has_changed(&error);
-                    invalid(format!("has no state: {message} (line {line}, column {column})"))
-                })?;
+                let (owner, state) =
+                    decode::<Identity, P::State>(text.as_bytes()).map_err(|error| {
+                        let line = error.line();
+                        let column = error.column();
+                        let message = what_has_changed(&error);
+                        invalid(format!("has no state: {message} (line {line}, column {column})"))
+                    })?;
                 if owner != identity {
                     let ((node, size), (me, nodes)) = (owner, identity);
                     let message =

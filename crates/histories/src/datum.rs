@@ -24,14 +24,23 @@ pub enum Datum {
     Set(Vec<Datum>),
     /// A map, sorted by key.
     Map(Vec<(Datum, Datum)>),
-    /// A value of EDN with a tag. A character has a backslash as its tag.
+    /// A value of EDN with a tag. A character has a backslash as its tag, and a regular expression
+    /// a quotation mark.
     Tagged(String, Box<Datum>),
 }
 
 /// The tag of a character, which no file can use as a tag.
 const CHARACTER: &str = "\\";
 
+/// The tag of a regular expression, likewise.
+const REGEX: &str = "\"";
+
 impl Datum {
+    /// Clojure's regular expression with this source.
+    pub(super) fn regex(source: &str) -> Datum {
+        Datum::Tagged(REGEX.to_string(), Box::new(Datum::Name(source.to_string())))
+    }
+
     /// The character that has this name after the backslash.
     pub(super) fn character(name: String) -> Datum {
         Datum::Tagged(CHARACTER.to_string(), Box::new(Datum::Name(name)))
@@ -103,6 +112,7 @@ impl fmt::Display for Datum {
                 f.write_str("}")
             }
             Datum::Tagged(tag, name) if tag == CHARACTER => write!(f, "{tag}{name}"),
+            Datum::Tagged(tag, source) if tag == REGEX => write!(f, "#\"{source}\""),
             Datum::Tagged(tag, value) => write!(f, "#{tag} {value}"),
         }
     }

@@ -5,10 +5,12 @@
 
 use std::fmt;
 
+use splitbrain_text::{head, is_blank};
+
 use super::datum::Datum;
 use super::number::number;
 use super::time::instant;
-use super::{MAX_DEPTH, ParseError, Position};
+use super::{MAX_DEPTH, MAX_EVENT_BYTES, POLL_INTERVAL, ParseError, Poll, Position};
 
 /// Reads values one after the other.
 pub(super) struct Reader<'a> {
@@ -16,17 +18,21 @@ pub(super) struct Reader<'a> {
     position: Position,
     /// The depth of the value being read, from 1.
     depth: usize,
+    /// The number of values that have been read within the outermost one.
+    values: usize,
+    poll: Poll<'a>,
 }
 
 impl<'a> Reader<'a> {
-    pub(super) fn new(text: &'a str) -> Reader<'a> {
-        Reader { rest: text, position: Position { line: 1, column: 1 }, depth: 1 }
+    pub(super) fn new(text: &'a str, poll: Poll<'a>) -> Reader<'a> {
+        Reader { rest: text, position: Position { line: 1, column: 1 }, depth: 1, values: 0, poll }
     }
 
     /// Returns the next value and its position, or `None` at the end of the text.
     pub(super) fn value(&mut self) -> Result<Option<(Position, Datum)>, ParseError> {
         self.skip_whitespace()?;
         let position = self.position;
+        self.values = 0;
         self.peek().map(|_| Ok((position, self.datum()?))).transpose()
     }
 
@@ -91,7 +97,7 @@ impl<'a> Reader<'a> {
     fn skip_whitespace(&mut self) -> Result<(), ParseError> {
         loop {
             match self.peek() {
-                Some(ch) if ch.is_whitespace() || ch == ',' => self.skip(1),
+                Some(ch) if is_blank(ch) || ch == ',' => self.skip(1),
                 Some(';') => while self.next().is_some_and(|ch| !matches!(ch, '\n' | '\r')) {},
                 Some('#') if self.rest.starts_with("#_") => {
                     self.skip(2);
@@ -108,6 +114,10 @@ impl<'a> Reader<'a> {
         if self.depth == MAX_DEPTH {
             return Err(ParseError::too_deep(self.position));
         }
+        self.values += 1;
+        if self.values.is_multiple_of(POLL_INTERVAL) {
+            (self.poll)()?;
+        }
         self.depth += 1;
         self.skip_whitespace()?;
         if self.peek().is_none() {
@@ -118,7 +128,23 @@ impl<'a> Reader<'a> {
         datum
     }
 
+    /// Reads a value from as much of the text as an event may take.
     fn datum(&mut self) -> Result<Datum, ParseError> {
+        if self.rest.len() <= MAX_EVENT_BYTES {
+            return self.unlimited_datum();
+        }
+        let (text, position) = (self.rest, self.position);
+        let window = head(text, MAX_EVENT_BYTES);
+        self.rest = window;
+        let datum = self.unlimited_datum();
+        if self.rest.is_empty() {
+            return Err(ParseError::too_large(position));
+        }
+        self.rest = &text[window.len() - self.rest.len()..];
+        datum
+    }
+
+    fn unlimited_datum(&mut self) -> Result<Datum, ParseError> {
         let position = self.position;
         match self.peek().expect("there is something") {
             '[' => self.list(']').map(Datum::List),
@@ -131,6 +157,7 @@ impl<'a> Reader<'a> {
                 match self.peek() {
                     Some('{') => self.list('}').map(Datum::set),
                     Some(':') => self.namespaced(),
+                    Some('"') => self.regex(position),
                     Some(ch) if ch.is_alphabetic() => {
                         let tag = self.token();
                         let value = self.nested(format_args!("a value after #{tag}"))?;
@@ -231,17 +258,48 @@ impl<'a> Reader<'a> {
             Some('b') => Ok('\u{8}'),
             Some('f') => Ok('\u{c}'),
             Some(ch @ ('"' | '\\' | '/')) => Ok(ch),
-            Some('u') => {
-                let digits: String = self.rest.chars().take(4).collect();
-                let ch = u32::from_str_radix(&digits, 16).ok().and_then(char::from_u32);
-                let ch = ch.ok_or_else(|| {
-                    ParseError::at(position, "expected four hexadecimal digits after `\\u`")
-                })?;
-                self.skip(4);
-                Ok(ch)
-            }
+            Some('u') => self.unicode(position),
             Some(ch) => err_at!(position, "unknown escape `\\{ch}`; write `\\\\` for a backslash"),
             None => Err(unclosed(position, '"')),
+        }
+    }
+
+    /// Reads what follows `\u`. Java writes a character above U+FFFF as two such escapes.
+    fn unicode(&mut self, position: Position) -> Result<char, ParseError> {
+        let mut units = vec![self.code_unit(position)?];
+        if char::from_u32(units[0].into()).is_none() && self.rest.starts_with("\\u") {
+            self.skip(2);
+            units.push(self.code_unit(position)?);
+        }
+        match char::decode_utf16(units).next() {
+            Some(Ok(ch)) => Ok(ch),
+            Some(Err(_)) | None => {
+                err_at!(position, "this escape is half of a surrogate pair; write both halves")
+            }
+        }
+    }
+
+    fn code_unit(&mut self, position: Position) -> Result<u16, ParseError> {
+        let unit = self.rest.get(..4).and_then(|digits| u16::from_str_radix(digits, 16).ok());
+        let unit = unit.ok_or_else(|| {
+            ParseError::at(position, "expected four hexadecimal digits after `\\u`")
+        })?;
+        self.skip(4);
+        Ok(unit)
+    }
+
+    /// Reads Clojure's `#"…"`, in which a backslash stands for itself.
+    fn regex(&mut self, start: Position) -> Result<Datum, ParseError> {
+        self.next();
+        let text = self.rest;
+        loop {
+            let source = &text[..text.len() - self.rest.len()];
+            match self.next() {
+                None => return Err(unclosed(start, '"')),
+                Some('"') => return Ok(Datum::regex(source)),
+                Some('\\') => self.skip(1),
+                Some(_) => {}
+            }
         }
     }
 
@@ -328,7 +386,7 @@ mod tests {
     use super::*;
 
     fn read(text: &str) -> Result<Vec<String>, String> {
-        let mut reader = Reader::new(text);
+        let mut reader = Reader::new(text, &|| Ok(()));
         let mut values = Vec::new();
         while let Some((position, value)) = reader.value().map_err(|error| error.to_string())? {
             values.push(format!("{}:{} {value}", position.line, position.column));
@@ -355,6 +413,9 @@ mod tests {
             ("[1 (2 #{3}) {:a 1, :b [nil]}]", vec!["1:1 [1 [2 #{3}] {a 1, b [nil]}]"]),
             ("#{2 1 2} {:b 1 :a 2}", vec!["1:1 #{1 2}", "1:10 {a 2, b 1}"]),
             ("#:a{:b 1 :_/c 2} \\u0041", vec!["1:1 {a/b 1, c 2}", "1:18 \\A"]),
+            (r#""\ud83d\ude00\u0041" 1"#, vec![r#"1:1 "😀A""#, "1:22 1"]),
+            (r#"#"a\"\d.*" 1"#, vec![r#"1:1 #"a\"\d.*""#, "1:12 1"]),
+            ("\u{feff}1 \u{feff}2", vec!["1:2 1", "1:5 2"]),
             ("#_ 1 2 [#_{:a 1} 3 #_4]", vec!["1:6 2", "1:8 [3]"]),
             ("#jepsen.history.Op{:a 1} #inst \"x\"", vec!["1:1 {a 1}", "1:26 #inst \"x\""]),
         ] {
@@ -378,6 +439,9 @@ mod tests {
             "#inst",
             "[:]",
             &"[".repeat(200),
+            r#""\ud83d""#,
+            r#""\ud83d\u0041""#,
+            r#"#"a\""#,
         ] {
             pin(&read(text).expect_err(text));
         }

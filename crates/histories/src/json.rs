@@ -1,20 +1,22 @@
 //! Reads JSON values and their positions, from a stream of values or from one array.
 
+use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::fmt;
 
-use serde::de::{self, Deserialize, MapAccess, SeqAccess, Visitor};
+use serde::de::{self, DeserializeSeed, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde_json::value::RawValue;
 use serde_json::{Deserializer, Value};
+use splitbrain_text::{head, is_blank, json_advice};
 
 use super::datum::Datum;
 use super::edn::unclosed;
 use super::number::number;
-use super::{ParseError, Position};
+use super::{MAX_EVENT_BYTES, POLL_INTERVAL, ParseError, Poll, Position};
 
 /// Whether the first value is an object of JSON: its first key is in quotation marks.
 pub(super) fn detect(text: &str) -> bool {
-    let text = text.trim_start();
+    let text = text.trim_start_matches(is_blank);
     let first = text.strip_prefix('[').unwrap_or(text).trim_start();
     match first.strip_prefix('{') {
         Some(rest) => rest.trim_start().starts_with(['"', '}']),
@@ -25,16 +27,18 @@ pub(super) fn detect(text: &str) -> bool {
 /// Calls `visit` with each value.
 pub(super) fn for_each(
     text: &str,
+    poll: Poll<'_>,
     visit: &mut dyn FnMut(Position, Datum) -> Result<(), ParseError>,
 ) -> Result<(), ParseError> {
     let mut rest = text;
     let mut position = Position { line: 1, column: 1 };
-    let is_array = text.trim_start().starts_with('[');
+    let content = text.trim_start_matches(is_blank);
+    let is_array = content.starts_with('[');
     if is_array {
-        skip(&mut rest, &mut position, text.len() - text.trim_start().len() + 1);
+        skip(&mut rest, &mut position, text.len() - content.len() + 1);
     }
     loop {
-        let blank = |ch: char| ch.is_whitespace() || ch == ',';
+        let blank = |ch: char| is_blank(ch) || ch == ',';
         let blanks = rest.len() - rest.trim_start_matches(blank).len();
         skip(&mut rest, &mut position, blanks);
         if is_array && rest.starts_with(']') {
@@ -49,43 +53,67 @@ pub(super) fn for_each(
         if is_array && rest.is_empty() {
             return err_at!(position, "the array has no `]` at its end; is the file cut off?");
         }
-        let mut values = Deserializer::from_str(rest).into_iter::<Parsed>();
-        match values.next() {
-            Some(Ok(Parsed { has_double: true, .. })) => {
-                let text = &rest[..values.byte_offset()];
-                visit(position, parse_exact(text).expect("it was just read"))?;
-            }
-            Some(Ok(Parsed { datum, .. })) => visit(position, datum)?,
-            Some(Err(error)) if error.is_eof() => {
-                let end = match rest.as_bytes()[0] {
-                    b'[' => ']',
-                    b'"' => '"',
-                    _ => '}',
-                };
-                return Err(unclosed(position, end));
-            }
-            Some(Err(error)) => {
-                let position = Position {
-                    line: position.line + error.line() - 1,
-                    column: match error.line() {
-                        1 => position.column + error.column() - 1,
-                        _ => error.column(),
-                    },
-                };
-                // Strip serde_json's position, which is relative to the remaining text.
-                let message = error.to_string();
-                let message = message.split(" at line ").next().unwrap_or_default();
-                // The limit of serde_json is `MAX_DEPTH`.
-                if message == "recursion limit exceeded" {
-                    return Err(ParseError::too_deep(position));
-                }
-                return err_at!(position, "expected events as JSON objects: {message}");
-            }
-            None => return Ok(()),
+        if rest.is_empty() {
+            return Ok(());
         }
-        let read = values.byte_offset();
-        skip(&mut rest, &mut position, read);
+        let (datum, length) = parse_first(rest, position, poll)?;
+        visit(position, datum)?;
+        skip(&mut rest, &mut position, length);
     }
+}
+
+/// Parses the value with which `text` starts at `position`, and returns it with its length.
+fn parse_first(
+    text: &str,
+    position: Position,
+    poll: Poll<'_>,
+) -> Result<(Datum, usize), ParseError> {
+    let window = head(text, MAX_EVENT_BYTES);
+    let mut parser = Deserializer::from_str(window);
+    let visitor = ParsedVisitor { poll, values: Cell::new(0), stop: Cell::new(None) };
+    let error = match visitor.deserialize(&mut parser) {
+        Ok(Parsed { datum, has_double }) => {
+            let length = parser.into_iter::<IgnoredAny>().byte_offset();
+            if !has_double {
+                return Ok((datum, length));
+            }
+            drop(datum);
+            return Ok((parse_exact(&text[..length]).expect("it was just read"), length));
+        }
+        Err(error) => error,
+    };
+
+    if let Some(stop) = visitor.stop.take() {
+        return Err(stop);
+    }
+    if error.is_eof() && window.len() < text.len() {
+        return Err(ParseError::too_large(position));
+    }
+    if error.is_eof() {
+        let end = match text.as_bytes()[0] {
+            b'[' => ']',
+            b'"' => '"',
+            _ => '}',
+        };
+        return Err(unclosed(position, end));
+    }
+
+    let position = Position {
+        line: position.line + error.line() - 1,
+        column: match error.line() {
+            1 => position.column + error.column() - 1,
+            _ => error.column(),
+        },
+    };
+    // Strip serde_json's position, which is relative to the remaining text.
+    let message = error.to_string();
+    let message = message.split(" at line ").next().unwrap_or_default();
+    // The limit of serde_json is `MAX_DEPTH`.
+    if message == "recursion limit exceeded" {
+        return Err(ParseError::too_deep(position));
+    }
+    let message = json_advice(text, error.line(), error.column()).unwrap_or(message);
+    err_at!(position, "expected events as JSON objects: {message}")
 }
 
 /// A JSON value in which no object repeats a key with another value.
@@ -101,15 +129,31 @@ impl Parsed {
     }
 }
 
-impl<'de> Deserialize<'de> for Parsed {
-    fn deserialize<D: de::Deserializer<'de>>(parser: D) -> Result<Parsed, D::Error> {
-        parser.deserialize_any(ParsedVisitor)
+/// Parses one event.
+struct ParsedVisitor<'a> {
+    poll: Poll<'a>,
+    /// The number of values that have been read.
+    values: Cell<usize>,
+    /// The error of `poll`, which serde's cannot carry.
+    stop: Cell<Option<ParseError>>,
+}
+
+impl<'de> DeserializeSeed<'de> for &ParsedVisitor<'_> {
+    type Value = Parsed;
+
+    fn deserialize<D: de::Deserializer<'de>>(self, parser: D) -> Result<Parsed, D::Error> {
+        self.values.set(self.values.get() + 1);
+        if self.values.get().is_multiple_of(POLL_INTERVAL)
+            && let Err(stop) = (self.poll)()
+        {
+            self.stop.set(Some(stop));
+            return Err(de::Error::custom("stopped"));
+        }
+        parser.deserialize_any(self)
     }
 }
 
-struct ParsedVisitor;
-
-impl<'de> Visitor<'de> for ParsedVisitor {
+impl<'de> Visitor<'de> for &ParsedVisitor<'_> {
     type Value = Parsed;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -143,7 +187,7 @@ impl<'de> Visitor<'de> for ParsedVisitor {
     fn visit_seq<A: SeqAccess<'de>>(self, mut access: A) -> Result<Parsed, A::Error> {
         let mut items = Vec::new();
         let mut has_double = false;
-        while let Some(item) = access.next_element::<Parsed>()? {
+        while let Some(item) = access.next_element_seed(self)? {
             has_double |= item.has_double;
             items.push(item.datum);
         }
@@ -153,7 +197,8 @@ impl<'de> Visitor<'de> for ParsedVisitor {
     fn visit_map<A: MapAccess<'de>>(self, mut access: A) -> Result<Parsed, A::Error> {
         let mut fields = Vec::new();
         let mut has_double = false;
-        while let Some((key, value)) = access.next_entry::<String, Parsed>()? {
+        while let Some(key) = access.next_key()? {
+            let value = access.next_value_seed(self)?;
             has_double |= value.has_double;
             fields.push((Datum::Text(key), value.datum));
         }

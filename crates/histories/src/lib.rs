@@ -49,15 +49,37 @@ pub mod transactions;
 
 use std::fmt;
 
+use splitbrain_text::shortened;
+
 pub use datum::Datum;
 
 /// The depth to which values may be nested in any format. An event is at depth 1, and in EDN each
 /// tag and each `#_` adds a level.
 pub const MAX_DEPTH: usize = 128;
 
+/// The size in bytes from which an event is refused, in any format.
+pub const MAX_EVENT_BYTES: usize = splitbrain_text::MAX_RECORD_BYTES;
+
+/// The number of values of one event after which a reader asks again whether to continue, so that
+/// the caller's limit on memory covers a large event.
+const POLL_INTERVAL: usize = 64;
+
+/// Fails if the caller has asked to stop.
+type Poll<'a> = &'a dyn Fn() -> Result<(), ParseError>;
+
+/// Returns the first line with U+FFFD, which a decoder puts in place of invalid bytes. The lines of
+/// a log that have no event do not count.
+pub fn first_undecoded_line(text: &str) -> Option<usize> {
+    let is_log = log::detect(text);
+    let is_damaged = |line: &str| {
+        line.contains(char::REPLACEMENT_CHARACTER) && (!is_log || log::may_have_event(line))
+    };
+    text.lines().position(is_damaged).map(|index| index + 1)
+}
+
 /// Parses one value in EDN.
 pub fn value(text: &str) -> Result<Datum, ParseError> {
-    let mut reader = edn::Reader::new(text);
+    let mut reader = edn::Reader::new(text, &|| Ok(()));
     match (reader.value()?, reader.value()?) {
         (Some((_, value)), None) => Ok(value),
         (None, _) => Err(ParseError::in_file("there is no value")),
@@ -126,7 +148,7 @@ impl ParseError {
 
     /// Creates an error at `position`.
     pub(crate) fn at(position: Position, message: impl Into<String>) -> ParseError {
-        ParseError { position: Some(position), message: message.into() }
+        ParseError { position: Some(position), message: shortened(&message.into()) }
     }
 
     /// Shifts the position by `lines` and `columns`.
@@ -145,22 +167,38 @@ impl ParseError {
         )
     }
 
+    fn too_large(position: Position) -> ParseError {
+        let limit = MAX_EVENT_BYTES >> 20;
+        ParseError::at(
+            position,
+            format!(
+                "the value that begins here is larger than {limit} MiB, the limit for an event; \
+                 is a bracket or a quotation mark missing?"
+            ),
+        )
+    }
+
     /// Ends the reading because the caller asked for that. It never reaches the caller.
     fn stop_unless(should_continue: bool) -> Result<(), ParseError> {
         if should_continue { Ok(()) } else { Err(ParseError::in_file("")) }
     }
 
+    /// Returns whether this is the error of [`ParseError::stop_unless`].
+    fn is_stop(&self) -> bool {
+        self.message.is_empty()
+    }
+
     /// Turns the error of [`ParseError::stop_unless`] into `None`.
     fn or_stopped<T>(result: Result<T, ParseError>) -> Result<Option<T>, ParseError> {
         match result {
-            Err(error) if error.message.is_empty() => Ok(None),
+            Err(error) if error.is_stop() => Ok(None),
             result => result.map(Some),
         }
     }
 
     /// Creates an error about the whole file.
     pub(crate) fn in_file(message: impl Into<String>) -> ParseError {
-        ParseError { position: None, message: message.into() }
+        ParseError { position: None, message: shortened(&message.into()) }
     }
 }
 

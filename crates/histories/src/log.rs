@@ -3,36 +3,52 @@
 
 use std::borrow::Cow;
 
+use splitbrain_text::{is_blank, without_colours};
+
 use super::datum::Datum;
 use super::edn::Reader;
-use super::{ParseError, Position};
+use super::{MAX_EVENT_BYTES, ParseError, Poll, Position};
 
 const TYPES: [&str; 4] = [":invoke", ":ok", ":fail", ":info"];
 
 /// Returns whether `text` is a log with events, rather than EDN.
 pub(super) fn detect(text: &str) -> bool {
     // A log may begin with a bracket too, but then no map or comment follows it.
-    let first = text.trim_start().trim_start_matches(['[', '(']).trim_start().chars().next();
+    let first = text
+        .trim_start_matches(is_blank)
+        .trim_start_matches(['[', '('])
+        .trim_start()
+        .chars()
+        .next();
     first.is_some_and(|ch| !"{#;".contains(ch))
         && lines(text).any(|line| find_type(&line).is_some())
+}
+
+/// Returns whether `line` has the type of an event, even if the blanks around it are damaged.
+pub(super) fn may_have_event(line: &str) -> bool {
+    TYPES.iter().any(|kind| line.contains(kind))
 }
 
 /// Calls `visit` with each event, and returns the number of other lines.
 pub(super) fn for_each(
     text: &str,
+    poll: Poll<'_>,
     visit: &mut dyn FnMut(Position, Datum) -> Result<(), ParseError>,
 ) -> Result<usize, ParseError> {
     let mut skipped = 0;
     for (index, line) in lines(text).enumerate() {
         let line = line.as_ref();
         let Some(kind) = find_type(line) else {
-            skipped += usize::from(!line.trim().is_empty());
+            skipped += usize::from(!line.chars().all(is_blank));
             continue;
         };
         let before = line[..kind.start].trim_end();
-        let process = before.split_whitespace().next_back().unwrap_or_default();
+        let process = before.rsplit(is_blank).next().unwrap_or_default();
         let column = before.chars().count() - process.chars().count() + 1;
         let position = Position { line: index + 1, column };
+        if line.len() > MAX_EVENT_BYTES {
+            return Err(ParseError::too_large(position));
+        }
         if process.starts_with('[')
             && line.trim_end().ends_with(']')
             && before.trim_start() == process
@@ -45,8 +61,8 @@ pub(super) fn for_each(
         }
         let shift = |error: ParseError| error.shifted(index, line[..kind.end].chars().count());
         let parse =
-            |text: &str| Reader::new(text).value().map(|value| value.map(|(_, value)| value));
-        let mut rest = Reader::new(&line[kind.end..]);
+            |text: &str| Reader::new(text, poll).value().map(|value| value.map(|(_, value)| value));
+        let mut rest = Reader::new(&line[kind.end..], poll);
         let mut fields = vec![
             (name("process"), parse(process)?.unwrap_or(Datum::Nil)),
             (name("type"), Datum::Name(line[kind.start + 1..kind.end].to_string())),
@@ -70,12 +86,7 @@ pub(super) fn for_each(
 
 /// Splits a log at any kind of line break, and removes the escape sequences that colour a terminal.
 fn lines(text: &str) -> impl Iterator<Item = Cow<'_, str>> {
-    text.lines().flat_map(|line| line.split('\r')).map(|line| {
-        let Some((plain, coloured)) = line.split_once("\x1b[") else { return Cow::Borrowed(line) };
-        let after_code =
-            |part| str::split_once(part, char::is_alphabetic).map_or("", |(_, text)| text);
-        Cow::Owned([plain].into_iter().chain(coloured.split("\x1b[").map(after_code)).collect())
-    })
+    text.lines().flat_map(|line| line.split('\r')).map(without_colours)
 }
 
 fn name(field: &str) -> Datum {

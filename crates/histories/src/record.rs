@@ -3,9 +3,12 @@
 mod clients;
 mod order;
 
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
+
+use splitbrain_text::{NUL_ADVICE, is_blank};
 
 use super::datum::Datum;
 use super::edn::Reader;
@@ -13,7 +16,7 @@ use super::function::{Function, check_duplicate_fields, field, is_one_of};
 use super::go::{GoEvents, is_go_event};
 use super::intervals::{OkUsage, is_interval};
 use super::time::timestamp;
-use super::{ParseError, Position, json, log};
+use super::{ParseError, Poll, Position, json, log};
 
 /// A client that performs one operation at a time.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -227,28 +230,31 @@ impl Records {
         let text = text.trim_end();
         let mut empty = self.clone();
         let mut go_events = GoEvents::default();
+        let should_continue = RefCell::new(should_continue);
+        let poll = || ParseError::stop_unless(should_continue.borrow_mut()());
         let mut add = |position, event: Datum| {
-            ParseError::stop_unless(should_continue())?;
+            poll()?;
             match () {
                 () if is_interval(&event) => self.add_interval([position; 2], &event),
                 () if is_go_event(&event) => go_events.add(&mut self, position, event),
                 () => self.add_event(position, &event),
             }
         };
-        if json::detect(text) {
-            json::for_each(text, &mut add)?;
+        let skipped = if json::detect(text) {
+            json::for_each(text, &poll, &mut add).map(|()| 0)
         } else if log::detect(text) {
-            self.skipped += log::for_each(text, &mut add)?;
+            log::for_each(text, &poll, &mut add)
         } else {
-            for_each_edn(text, &mut add)?;
-        }
+            for_each_edn(text, &poll, &mut add).map(|()| 0)
+        };
+        self.skipped += skipped.map_err(|error| blame_format(text, error))?;
         go_events.finish(&mut self)?;
         self.skip_non_clients();
         // Such a `process` is one of the operating system, with several clients in it.
         if self.has_both_ids && !self.dialect.prefers_client && self.has_overlapping_process() {
             drop(self);
             empty.dialect.prefers_client = true;
-            return empty.parse(text, should_continue);
+            return empty.parse(text, should_continue.into_inner());
         }
         let events = || self.records.iter().filter(|record| matches!(record.slot, Slot::Shared(_)));
         let named = events().find(|record| record.is_session);
@@ -555,11 +561,28 @@ fn single_operation(
     ))
 }
 
+/// Replaces an `error` on the first line, if that line shows that the format is not supported.
+fn blame_format(text: &str, error: ParseError) -> ParseError {
+    let Some(position @ Position { line: 1, .. }) = error.position() else { return error };
+    let first = text.trim_start_matches(is_blank).lines().next().unwrap_or_default();
+    if first.contains('\0') {
+        ParseError::in_file(NUL_ADVICE)
+    } else if first.starts_with("//") || first.starts_with("/*") {
+        ParseError::at(position, "neither JSON nor EDN has such comments; remove this one")
+    } else if first.matches(',').count() >= 2 && !first.contains(['{', '[', '(', '\t']) {
+        let example = r#"{"client": 1, "op": "put", "value": 1, "start": 0, "end": 1}"#;
+        ParseError::in_file(format!("CSV is not supported; write each row as {example}"))
+    } else {
+        error
+    }
+}
+
 fn for_each_edn(
     text: &str,
+    poll: Poll<'_>,
     add: &mut dyn FnMut(Position, Datum) -> Result<(), ParseError>,
 ) -> Result<(), ParseError> {
-    let mut reader = Reader::new(text);
+    let mut reader = Reader::new(text, poll);
     let end = reader.enter_list()?;
     loop {
         if let Some(end) = end

@@ -1,6 +1,6 @@
 //! Timestamps as histories write them: integers, decimals, and dates with a time.
 
-use toml_datetime::{Datetime, Offset};
+use splitbrain_text::{UNIX_EPOCH_DAY, days_before};
 
 use super::datum::Datum;
 use super::number::Decimal;
@@ -37,9 +37,9 @@ pub(super) fn instant(text: &str) -> Option<String> {
     let timestamp =
         date(text).or_else(|| date(&format!("{text}{}", EARLIEST.get(text.len()..)?)))?;
     let (days, rest) = (timestamp.div_euclid(DAY), timestamp.rem_euclid(DAY));
-    let year = (0..=days / 365 + 1).rev().find(|year| day_of(*year, 1) < days)?;
-    let month = (1..=12).rev().find(|month| day_of(year, *month) < days)?;
-    let day = days - day_of(year, month);
+    let year = (0..=days / 365 + 1).rev().find(|year| days_before(*year, 1) < days)?;
+    let month = (1..=12).rev().find(|month| days_before(year, *month) < days)?;
+    let day = days - days_before(year, month);
     let minutes = rest / TICKS_PER_UNIT / 60;
     let seconds = format_ticks(100 * TICKS_PER_UNIT + rest % (60 * TICKS_PER_UNIT));
     let hour = minutes / 60;
@@ -48,35 +48,9 @@ pub(super) fn instant(text: &str) -> Option<String> {
     Some(format!("{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{seconds}Z"))
 }
 
-/// Returns the number of the day before the first of a month.
-fn day_of(year: i128, month: i128) -> i128 {
-    // Years begin in March here, so that a leap day is the last of its year.
-    let (year, month) = if month < 3 { (year - 1, month + 9) } else { (year, month - 3) };
-    365 * year + year / 4 - year / 100 + year / 400 + (153 * month + 2) / 5
-}
-
-/// Rewrites a time zone such as `+0100` or `+01`, which may follow a space, as `+01:00`.
-fn with_standard_zone(text: &str) -> Option<String> {
-    let (local, zone) = text.split_at(text.rfind(['+', '-'])?);
-    let (hours, minutes) = zone.split_at_checked(3)?;
-    let minutes = if minutes.is_empty() { "00" } else { minutes.trim_start_matches(':') };
-    Some(format!("{}{hours}:{minutes}", local.trim_end()))
-}
-
+/// Parses a date into parts since the year 0, so that Go's zero time is positive too.
 fn date(text: &str) -> Option<i128> {
-    let parsed = text.parse().ok().or_else(|| with_standard_zone(text)?.parse().ok())?;
-    let Datetime { date: Some(date), time: Some(time), offset } = parsed else {
-        return None;
-    };
-    let minutes = match offset {
-        Some(Offset::Custom { minutes }) => i128::from(minutes),
-        Some(Offset::Z) | None => 0,
-    };
-    let days = day_of(date.year.into(), date.month.into()) + i128::from(date.day);
-    let hours = days * 24 + i128::from(time.hour);
-    let seconds = (hours * 60 + i128::from(time.minute) - minutes) * 60;
-    let seconds = seconds + i128::from(time.second.unwrap_or(0));
-    Some(seconds * TICKS_PER_UNIT + i128::from(time.nanosecond.unwrap_or(0)))
+    Some(splitbrain_text::date(text)? + UNIX_EPOCH_DAY * DAY)
 }
 
 #[cfg(test)]

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, FromArgMatches, ValueEnum, value_parser};
 use splitbrain::Span;
+use splitbrain::internal::input::FileKind;
 use splitbrain::internal::{self, shell};
 use splitbrain_process::KernelVersion;
 use splitbrain_process::executable::{Command, ResolveError};
@@ -342,7 +343,8 @@ impl Options {
     }
 
     fn node_names(&self) -> Result<Vec<String>, Error> {
-        let file = self.nodes_file.as_deref().map(internal::read).transpose()?;
+        let file = self.nodes_file.as_deref();
+        let file = file.map(|path| internal::read(path, FileKind::Settings)).transpose()?;
         let lists = self.nodes.iter().chain(&file);
         let names =
             Vec::from_iter(lists.flat_map(|list| list.split_whitespace().map(String::from)));

@@ -5,6 +5,8 @@ use std::path::{Path, PathBuf};
 
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
+use splitbrain::internal::input::FileKind;
+use splitbrain::internal::text::shortened;
 use splitbrain::internal::{escape_controls, read, write_whole};
 
 use crate::case::Case;
@@ -40,8 +42,8 @@ pub fn is_counterexample(text: &str) -> bool {
 
 pub(crate) fn load(path: &Path) -> Result<Case, Error> {
     let invalid = |why: String| Error::InvalidFile { path: path.to_path_buf(), why };
-    let saved: SavedCase<Case> =
-        serde_json::from_str(&read(path)?).map_err(|error| invalid(error.to_string()))?;
+    let saved: SavedCase<Case> = serde_json::from_str(&read(path, FileKind::Run)?)
+        .map_err(|error| invalid(shortened(&error.to_string())))?;
     if saved.format != FORMAT || saved.version != VERSION {
         return Err(invalid(format!("expected version {VERSION} of the format `{FORMAT}`")));
     }

@@ -3,6 +3,7 @@
 use serde::de::IgnoredAny;
 use serde_json::{Map, Value};
 use splitbrain::internal::Activity;
+use splitbrain::internal::text::without_colours;
 
 use crate::payload;
 
@@ -166,20 +167,6 @@ pub(crate) fn log(line: &str) -> Activity {
     } else {
         Activity::Log(text)
     }
-}
-
-/// Removes the escape sequences that colour a terminal, and no others.
-fn without_colours(line: &str) -> String {
-    const START: &str = "\x1b[";
-    let mut parts = line.split(START);
-    let mut plain = parts.next().unwrap_or_default().to_string();
-    for part in parts {
-        match part.trim_start_matches(|ch| matches!(ch, '0'..='9' | ';')).strip_prefix('m') {
-            Some(text) => plain.push_str(text),
-            None => plain.extend([START, part]),
-        }
-    }
-    plain
 }
 
 /// Renders a JSON log line as its level and message, followed by its other fields.

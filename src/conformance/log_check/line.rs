@@ -9,6 +9,7 @@ use super::repeated_keys;
 use super::unrelated::{self, Skipped};
 use super::vocabulary::Vocabulary;
 use crate::conformance::fields::{self, NodeNames, abbreviate, normalize, scalar, too_deep};
+use crate::counterexample::error::is_too_deep;
 use crate::protocol::NodeId;
 use crate::util::lists::collect_by_insert;
 use crate::util::names::choose_among;
@@ -281,10 +282,10 @@ fn parse_object(text: &str) -> Result<(Map<String, Json>, Vec<String>), String> 
     match repeated_keys::parse(text) {
         Ok((Json::Object(fields), repeated)) => Ok((fields, repeated)),
         Ok(_) => Err("it is not a JSON object; write one object on each line".to_string()),
-        Err(error) if fields::is_too_deep(&error) => Err(too_deep()),
+        Err(error) if is_too_deep(&error) => Err(too_deep()),
         Err(error) => Err(format!(
             "{}; write one object on each line, and take other lines out (grep '{{\"')",
-            syntax_error(&error)
+            syntax_error(text, &error)
         )),
     }
 }

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::{self, Read};
+use std::io::{self, BufReader, Read};
 use std::panic::resume_unwind;
 use std::path::Path;
 use std::rc::Rc;
@@ -21,6 +21,7 @@ use crate::conformance::fields::{NodeNames, normalize, shape_hash};
 use crate::counterexample::FileError;
 use crate::protocol::NodeId;
 use crate::system::untyped::AnyScenario;
+use crate::util::input::{FileKind, Input};
 use crate::util::names::choose_among;
 use crate::util::scan::{Id, with_names};
 use crate::util::words::pluralize;
@@ -30,6 +31,9 @@ const CACHED_LINES: usize = 1_024;
 
 /// The number of lines that are read between two checks of the limits.
 const POLL_INTERVAL: usize = 4_096;
+
+/// The length in bytes from which a single line takes noticeable time and memory.
+const LONG_LINE: usize = 1 << 16;
 
 /// The maximum number of line forms by which messages are indexed.
 const MAX_SHAPES: usize = 64;
@@ -53,6 +57,7 @@ pub struct Log {
     ignored: Vec<String>,
     pub(super) unlogged: Option<u32>,
     pub(super) effort: Option<u64>,
+    memory: Option<u64>,
 }
 
 impl Log {
@@ -77,7 +82,8 @@ impl Log {
     /// The file cannot be read.
     pub fn and_file(mut self, path: &Path) -> Result<Log, FileError> {
         let unreadable = |source| FileError::Unreadable { path: path.to_path_buf(), source };
-        self.files.push((path.display().to_string(), LogSource::open(path).map_err(unreadable)?));
+        let source = LogSource::open(path, self.memory).map_err(unreadable)?;
+        self.files.push((path.display().to_string(), source));
         Ok(self)
     }
 
@@ -86,8 +92,9 @@ impl Log {
     /// # Errors
     ///
     /// The text cannot be read or decoded.
-    pub fn and_reader(mut self, name: &str, mut reader: impl Read) -> io::Result<Log> {
-        self.files.push((name.to_string(), LogSource::read_all(&mut reader)?));
+    pub fn and_reader(mut self, name: &str, reader: impl Read) -> io::Result<Log> {
+        let input = Input::new(BufReader::new(reader), FileKind::Log).within(self.memory);
+        self.files.push((name.to_string(), LogSource::read_all(input)?));
         Ok(self)
     }
 
@@ -136,6 +143,13 @@ impl Log {
     /// Sets how many steps the search may try without progress. The default is a million.
     pub fn effort(mut self, steps: u64) -> Log {
         self.effort = Some(steps);
+        self
+    }
+
+    /// Makes the check inconclusive if a single line, or a file that is added later and cannot be
+    /// streamed, would take more than `bytes` of memory.
+    pub fn memory(mut self, bytes: u64) -> Log {
+        self.memory = Some(bytes);
         self
     }
 
@@ -270,7 +284,12 @@ impl<'a> NodeLines<'a> {
         for ((name, source), file) in log.files.iter().zip(0..) {
             source.visit(name, &mut |record| {
                 read += 1;
-                if read % POLL_INTERVAL == 0
+                let is_long = record.text.len() >= LONG_LINE;
+                if is_long && log.memory.is_some_and(|max| record.parsed_size() > max) {
+                    let reason = format!("out of memory, reading {name}, line {}", record.line);
+                    return Err(LogError::Stopped(reason, read));
+                }
+                if (is_long || read % POLL_INTERVAL == 0)
                     && let Some(reason) = progress(0, read)
                 {
                     return Err(LogError::Stopped(format!("{reason}, reading {name}"), read));

@@ -2,7 +2,7 @@
 
 use serde_json::Value as Json;
 use serde_json::value::RawValue;
-use toml::value::{Datetime, Offset};
+use splitbrain_text::{date, is_blank, json_advice, without_colours};
 
 /// Nanoseconds in a second.
 const NANOS: i128 = 1_000_000_000;
@@ -20,24 +20,42 @@ pub(super) struct LogRecord<'a> {
     pub(super) is_unterminated: bool,
 }
 
+impl LogRecord<'_> {
+    /// Estimates the bytes of memory that checking the record takes. A string counts like JSON,
+    /// because it may hold JSON or `Debug` output.
+    pub(super) fn parsed_size(&self) -> u64 {
+        /// The parsed line, and the forms of it that the search compares.
+        const COPIES: u64 = 3;
+        let size = |byte| match byte {
+            // A node of a B-tree has room for eleven entries.
+            b'{' | b'(' => 640,
+            // A list has room for four values.
+            b'[' => 4 * size_of::<Json>() as u64,
+            b',' | b':' => size_of::<Json>() as u64,
+            _ => 1,
+        };
+        COPIES * self.text.bytes().map(size).sum::<u64>()
+    }
+}
+
 /// Returns whether a file that starts with `text` has one record on each line.
 pub(super) fn is_json_lines(text: &str) -> bool {
-    let text = text.trim_start_matches('\u{feff}');
-    let first = text.trim_start().lines().next().unwrap_or_default().trim_end();
+    let first = text.trim_start_matches(is_blank).lines().next().unwrap_or_default().trim_end();
     let opens_array = first.strip_prefix('[').map(str::trim_start);
     first != "{" && !opens_array.is_some_and(|rest| rest.is_empty() || rest.starts_with('{'))
 }
 
 /// Returns the items of a JSON array, or a sequence of pretty-printed objects.
 pub(super) fn items(file: &str) -> Result<impl Iterator<Item = LogRecord<'_>>, String> {
-    let text = file.trim_start_matches('\u{feff}');
+    // The parser counts the lines, so it must see the leading ones.
+    let text = file.trim_start_matches(|ch: char| is_blank(ch) && !ch.is_ascii());
     let items: Result<Vec<&RawValue>, _> = if text.trim_start().starts_with('[') {
         serde_json::from_str(text)
     } else {
         serde_json::Deserializer::from_str(text).into_iter().collect()
     };
     let items =
-        items.map_err(|error| format!("line {}: {}", error.line(), syntax_error(&error)))?;
+        items.map_err(|error| format!("line {}: {}", error.line(), syntax_error(text, &error)))?;
     let mut line = 1;
     let mut counted = 0;
     Ok(items.into_iter().map(move |item| {
@@ -49,18 +67,18 @@ pub(super) fn items(file: &str) -> Result<impl Iterator<Item = LogRecord<'_>>, S
     }))
 }
 
-/// Describes a syntax error, without its line.
-pub(super) fn syntax_error(error: &serde_json::Error) -> String {
-    let text = error.to_string();
-    let message = text.split(" at line ").next().unwrap_or_default();
+/// Describes a syntax error in `text`, without its line.
+pub(super) fn syntax_error(text: &str, error: &serde_json::Error) -> String {
+    let message = error.to_string();
+    let message = message.split(" at line ").next().unwrap_or_default();
+    let message = json_advice(text, error.line(), error.column()).unwrap_or(message);
     format!("it is not JSON ({message}, at column {})", error.column())
 }
 
 /// Returns the record on a line, if it has one. `raw` starts at `offset`, and includes the line
 /// break `end`.
 pub(super) fn parse_line(raw: &str, line: u32, offset: u64, end: char) -> Option<LogRecord<'_>> {
-    // Concatenated files each bring their byte order mark.
-    let (text, time) = without_prefix(raw.trim_start_matches('\u{feff}').trim());
+    let (text, time) = without_prefix(raw.trim_matches(is_blank));
     let offset = offset + (text.as_ptr().addr() - raw.as_ptr().addr()) as u64;
     let is_unterminated = !raw.ends_with(end);
     (!text.is_empty()).then_some(LogRecord { text, offset, line, time, is_unterminated })
@@ -70,11 +88,9 @@ pub(super) fn parse_line(raw: &str, line: u32, offset: u64, end: char) -> Option
 /// line.
 fn without_prefix(line: &str) -> (&str, Option<LogTime>) {
     let (prefix, rest) = line.split_at(line.find('{').unwrap_or(line.len()));
-    let mut pieces = prefix.split("\u{1b}[");
-    let first = pieces.next().unwrap_or_default();
-    let after_colours = pieces.map(|piece| piece.split_once('m').map_or(piece, |(_, text)| text));
-    let prefix: String = [first].into_iter().chain(after_colours).collect();
-    let words: Vec<&str> = prefix.split_whitespace().collect();
+    let prefix = without_colours(prefix);
+    // A prefix has at most three words.
+    let words: Vec<&str> = prefix.split_whitespace().take(4).collect();
     let after_source = match words[..] {
         [_, "|", ref others @ ..] => others,
         [source, ref others @ ..] if source.starts_with("[pod/") || source.ends_with('|') => others,
@@ -113,27 +129,6 @@ impl LogTime {
             LogTime::Other(_) => None,
         }
     }
-}
-
-/// Parses RFC 3339, and the variants of it that Python's and Go's loggers print.
-fn date(text: &str) -> Option<i128> {
-    let mut text = text.replace(',', ".").replace('/', "-");
-    if let Some(sign) = text.rfind(['+', '-']).filter(|at| *at > 10 && at + 5 == text.len()) {
-        text = format!("{}:{}", text.get(..sign + 3)?, text.get(sign + 3..)?);
-    }
-    let Datetime { date: Some(date), time: Some(time), offset } = text.parse().ok()? else {
-        return None;
-    };
-    let offset = if let Some(Offset::Custom { minutes }) = offset { minutes } else { 0 };
-    // Years start in March here, so that a leap day is the last day of its year.
-    let (year, month) = (i128::from(date.year), i128::from(date.month));
-    let (year, month) = if month < 3 { (year - 1, month + 9) } else { (year, month - 3) };
-    let days = 365 * year + year / 4 - year / 100 + year / 400 + (153 * month + 2) / 5;
-    // The constant moves the origin to 1970, where numeric times have it.
-    let hours = (days + i128::from(date.day) - 719_469) * 24 + i128::from(time.hour);
-    let minutes = hours * 60 + i128::from(time.minute) - i128::from(offset);
-    let seconds = minutes * 60 + i128::from(time.second.unwrap_or(0));
-    Some(seconds * NANOS + i128::from(time.nanosecond.unwrap_or(0)))
 }
 
 #[cfg(test)]

@@ -7,8 +7,10 @@ use std::io::{self, BufRead, BufReader, ErrorKind, Read, Seek, SeekFrom};
 use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError};
 
+use splitbrain_text::MAX_RECORD_BYTES;
+
 use super::log_records::{LogRecord, is_json_lines, items, parse_line};
-use crate::counterexample::decoded;
+use crate::util::input::{Decoded, FileKind, Input, admit_record};
 
 /// The size up to which a file is read whole. That much of a larger file decides its format.
 const MAX_IN_MEMORY: u64 = 1 << 20;
@@ -74,27 +76,32 @@ impl Read for FileCursor<'_> {
 const CHANGED: &str = "it changed during the check; check a copy of it";
 
 impl LogSource {
-    pub(super) fn open(path: &Path) -> io::Result<LogSource> {
+    /// Opens a file. If it cannot be streamed, its text may take `memory` bytes.
+    pub(super) fn open(path: &Path, memory: Option<u64>) -> io::Result<LogSource> {
         let mut file = File::open(path)?;
         let metadata = file.metadata()?;
+        FileKind::Log.admit(metadata.len())?;
         if metadata.is_file() && metadata.len() > MAX_IN_MEMORY {
-            let mut head = Vec::new();
-            (&file).take(MAX_IN_MEMORY).read_to_end(&mut head)?;
-            head.truncate(head.iter().rposition(|byte| *byte == b'\n').unwrap_or(0));
-            if str::from_utf8(&head)
-                .is_ok_and(|text| !text.trim().is_empty() && is_json_lines(text))
+            let head = BufReader::new((&file).take(MAX_IN_MEMORY));
+            let head = Input::new(head, FileKind::Log).lossy()?;
+            let text = head.text.trim_start();
+            let ends_lines_with_return = text.contains('\r') && !text.contains('\n');
+            if head.is_utf_8() && !text.is_empty() && !ends_lines_with_return && is_json_lines(text)
             {
                 return Ok(LogSource::Disk(Arc::new(Mutex::new(file)), metadata.len()));
             }
             file.rewind()?;
         }
-        LogSource::read_all(&mut file)
+        let input = Input::new(BufReader::new(file), FileKind::Log).of_length(metadata.len());
+        LogSource::read_all(input.within(memory))
     }
 
-    pub(super) fn read_all(reader: &mut dyn Read) -> io::Result<LogSource> {
-        let mut bytes = Vec::new();
-        match reader.read_to_end(&mut bytes).and_then(|_| decoded(bytes)) {
-            Err(error) if error.kind() == ErrorKind::OutOfMemory => Ok(LogSource::TooLarge),
+    pub(super) fn read_all(input: Input<'_>) -> io::Result<LogSource> {
+        use ErrorKind::{OutOfMemory, QuotaExceeded};
+        match input.text() {
+            Err(error) if matches!(error.kind(), OutOfMemory | QuotaExceeded) => {
+                Ok(LogSource::TooLarge)
+            }
             text => text.map(LogSource::Text),
         }
     }
@@ -110,6 +117,10 @@ impl LogSource {
                 LogError::Stopped(format!("out of memory, reading {name}"), 0)
             }
             _ => LogError::Invalid(format!("cannot read {name}: {error}")),
+        };
+        let visit = &mut |record: LogRecord<'_>| {
+            admit_record(record.line, record.text.len()).map_err(unreadable)?;
+            visit(record)
         };
         let mut offset = 0;
         match self {
@@ -130,15 +141,17 @@ impl LogSource {
                 let mut number = 0;
                 while offset < *length {
                     read_line(&mut reader, &mut bytes).map_err(unreadable)?;
-                    let line = str::from_utf8(&bytes).map_err(|error| {
-                        let at = offset + error.valid_up_to() as u64 + 1;
-                        format!(
-                            "cannot read {name}: byte {at} is not valid UTF-8; save it as UTF-8"
-                        )
-                    })?;
                     number += 1;
-                    parse_line(line, number, offset, '\n').map_or(Ok(()), &mut *visit)?;
-                    offset += line.len() as u64;
+                    admit_record(number, bytes.strip_suffix(b"\n").unwrap_or(&bytes).len())
+                        .map_err(unreadable)?;
+                    let line = decode(&bytes).map_err(unreadable)?;
+                    if line.invalid_line.is_some() || !line.is_utf_8() {
+                        return Err(unreadable(line.error_at(number as usize)));
+                    }
+                    // The text starts after a byte order mark, if the line has one.
+                    offset += bytes.len() as u64;
+                    let start = offset - line.text.len() as u64;
+                    parse_line(&line.text, number, start, '\n').map_or(Ok(()), &mut *visit)?;
                 }
             }
         }
@@ -155,18 +168,23 @@ impl LogSource {
         };
         let mut bytes = Vec::with_capacity(length);
         FileCursor(file, range.offset).take(length as u64).read_to_end(&mut bytes)?;
-        let is_same = bytes.len() == length && checksum(&bytes) == range.checksum;
-        let text = String::from_utf8(bytes).ok().filter(|_| is_same);
-        text.map(Cow::Owned).ok_or_else(|| io::Error::other(CHANGED))
+        if bytes.len() != length || checksum(&bytes) != range.checksum {
+            return Err(io::Error::other(CHANGED));
+        }
+        Ok(Cow::Owned(decode(&bytes)?.text))
     }
 }
 
-/// Replaces `bytes` with the next line, which must exist. A line that does not fit in memory is an
-/// error.
+fn decode(bytes: &[u8]) -> io::Result<Decoded> {
+    Input::new(bytes, FileKind::Log).lossy()
+}
+
+/// Replaces `bytes` with the next line, which must exist. Of a line that exceeds the limit on a
+/// record, it reads only enough to show that. A line that does not fit in memory is an error.
 fn read_line(reader: &mut impl BufRead, bytes: &mut Vec<u8>) -> io::Result<()> {
     const CHUNK: usize = 1 << 16;
     bytes.clear();
-    while bytes.last() != Some(&b'\n') {
+    while bytes.last() != Some(&b'\n') && bytes.len() <= MAX_RECORD_BYTES {
         bytes.try_reserve(CHUNK)?;
         if reader.take(CHUNK as u64).read_until(b'\n', bytes)? == 0 {
             break;

@@ -40,6 +40,8 @@ mod witness;
 use std::collections::{BTreeMap, BTreeSet};
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 
+use splitbrain_text::shortened;
+
 pub(super) use self::channel::LinkFaults;
 pub(super) use self::witness::is_safety;
 
@@ -101,7 +103,7 @@ pub(crate) fn check_untyped(
         Err(*payload.downcast::<LogError>().unwrap_or_else(|other| resume_unwind(other)))
     });
     checked.or_else(|error| match error {
-        LogError::Invalid(reason) => Err(ConformanceError::InvalidLog(reason)),
+        LogError::Invalid(reason) => Err(ConformanceError::InvalidLog(shortened(&reason))),
         LogError::Stopped(reason, lines) => Ok(stopped_report(scenario, reason, lines)),
     })
 }

@@ -6,12 +6,15 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
 use crate::conformance::exchange::{Response, Stimulus, exchanges};
-use crate::conformance::fields::{is_too_deep, too_deep};
+use crate::conformance::fields::too_deep;
+use crate::counterexample::error::is_too_deep;
+use crate::counterexample::format::Kind;
 use crate::counterexample::{Counterexample, FileError, FoundBy, read, write_whole};
 use crate::protocol::NodeId;
 use crate::scenario::Violation;
 use crate::shrink::Minimality;
 use crate::system::untyped::{AnyScenario, AnyStep, ValueRole};
+use crate::util::input::FileKind;
 use crate::util::lists::SharedSort;
 
 /// The value of the `format` field in every test.
@@ -125,11 +128,11 @@ impl Test {
         let invalid =
             |reason: String| FileError::Unknown { place: path.display().to_string(), why: reason };
         let hint = "generate the tests again (`splitbrain gen-tests`)";
-        let text = read(path)?;
+        let text = read(path, FileKind::Run)?;
         // A newer format may have other fields.
-        if let Ok(json) = serde_json::from_str::<Json>(&text)
-            && json["format"] == FORMAT
-            && let Some(version) = json["version"].as_u64().filter(|it| *it > u64::from(VERSION))
+        if let Ok(Kind { format, version }) = serde_json::from_str(&text)
+            && format == FORMAT
+            && version > u64::from(VERSION)
         {
             return Err(invalid(format!(
                 "it is from a newer release of splitbrain: it has format version {version}, and this \
@@ -184,7 +187,7 @@ impl Suite {
             return Err(FileError::Unknown { place: folder.display().to_string(), why: reason });
         }
         let tests = files.iter().map(|path| Test::load(path)).collect::<Result<_, _>>()?;
-        let missed = if missed.exists() { read(&missed)? } else { String::new() };
+        let missed = if missed.exists() { read(&missed, FileKind::Run)? } else { String::new() };
         let missed_goals = missed.lines().map(str::to_string).collect();
         Ok(Suite { tests, stopped: None, missed_goals })
     }
@@ -209,8 +212,9 @@ impl Suite {
         let [old, old_runs] =
             [&tests, &runs].map(|folder| numbered_files(folder).unwrap_or_default());
         let run_of = |test: &PathBuf| runs.join(test.file_name().unwrap_or_default());
-        let is_test =
-            |path: &&PathBuf| read(path).is_ok_and(|text| text.contains(&format!("\"{FORMAT}\"")));
+        let is_test = |path: &&PathBuf| {
+            read(path, FileKind::Run).is_ok_and(|text| text.contains(&format!("\"{FORMAT}\"")))
+        };
         let owned: Vec<PathBuf> =
             old.iter().filter(is_test).flat_map(|path| [path.clone(), run_of(path)]).collect();
         if let Some(other) = old.iter().chain(&old_runs).find(|path| !owned.contains(path)) {

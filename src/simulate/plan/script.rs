@@ -5,6 +5,7 @@ use std::fmt;
 use serde::de::value::MapAccessDeserializer;
 use serde::de::{Error, MapAccess, Unexpected, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
+use splitbrain_text::shortened;
 use toml::ser::ValueSerializer;
 
 use crate::protocol::{Protocol, Span};
@@ -17,7 +18,7 @@ use crate::simulate::plan::validate::{PlanError, PlanPart, max_clients};
 use crate::simulate::plan::workload::Workload;
 use crate::simulate::plan::{ClockError, Fault, Plan, TimedFault, spans};
 use crate::util::lists::SharedSort;
-use crate::util::words::invisible_character;
+use crate::util::words::toml_advice;
 
 /// A plan as it is written. Omitted fields default to [`Plan::fault_free`].
 #[derive(Deserialize)]
@@ -146,14 +147,14 @@ impl ParsedPlan {
             line,
             why: format!(
                 "{}; `--print-plan` shows how plans are written",
-                why.trim_end().replace('\n', ", ")
+                shortened(why.trim_end()).replace('\n', ", ")
             ),
         };
         let mut json = Json::from_toml(text, names).map_err(|(line, error)| {
-            let hint = error.span().map(|span| invisible_character(text, span.start));
-            invalid(line, &format!("{}{}", error.message(), hint.unwrap_or_default()))
+            invalid(line, &format!("{}{}", error.message(), toml_advice(text, &error)))
         })?;
         if let Some((line, name)) = json.unknown_node.take() {
+            let name = shortened(&name);
             let why = format!("there is no node `{name}`; choose one of: {}", names.join(", "));
             return Err(PlanError { line: Some(line), why });
         }

@@ -15,6 +15,7 @@ use crate::testing::CheckOptions;
 use crate::testing::check::DEFAULT_TIME;
 use crate::testing::failure::{Novelty, save_and_describe};
 use crate::testing::progress::{TestObserver, fail, print_uncaptured};
+use crate::util::input::FileKind;
 
 pub(super) struct Folder<'a> {
     pub(super) files: Vec<SavedFile<'a>>,
@@ -109,7 +110,7 @@ impl<'a> SavedFile<'a> {
         codec: &dyn Codec,
     ) -> Result<SavedFile<'a>, String> {
         let name = path.display().to_string();
-        let text = read(&path).map_err(|error| error.to_string())?;
+        let text = read(&path, FileKind::Run).map_err(|error| error.to_string())?;
         let wanted = Header::parse(&text, &name).map_err(|error| error.to_string())?.scenario;
         let renamed = |field| format!("if it was renamed, edit the field `{field}` of the file");
         let declared =
@@ -173,7 +174,7 @@ impl Observers for TestObservers<'_> {
 #[inline]
 fn subfolder_notes(folder: &Path, scenarios: &[AnyScenario]) -> String {
     let scenario_of = |path: &PathBuf| {
-        let name = Header::parse(&read(path).ok()?, "").ok()?.scenario;
+        let name = Header::parse(&read(path, FileKind::Run).ok()?, "").ok()?.scenario;
         scenarios.iter().any(|scenario| scenario.name == name).then_some(name)
     };
 

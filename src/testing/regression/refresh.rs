@@ -15,6 +15,7 @@ use crate::testing::CheckOptions;
 use crate::testing::files::kept_name;
 use crate::testing::progress::print_uncaptured;
 use crate::testing::regression::folder::{SavedFile, TestObservers};
+use crate::util::input::FileKind;
 
 /// The environment variable that lets `assert_reproduces` rewrite its files.
 pub(super) const REFRESH_ENV_VAR: &str = "SPLITBRAIN_REFRESH";
@@ -58,7 +59,7 @@ pub(super) fn update_values(saved: &SavedFile<'_>, replay: &Replay) -> Result<()
         _ => file.clone(),
     };
 
-    let (old, new) = (read(path)?, new.text()?);
+    let (old, new) = (read(path, FileKind::Run)?, new.text()?);
     let values = |text: &str| serde_json::from_str::<Json>(text).ok();
     if values(&old) != values(&new) {
         write_whole(path, &new)?;

@@ -1,5 +1,7 @@
 //! Every format shows a user's strings as they are, and counts their width in columns.
 
+use std::path::Path;
+
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::select;
@@ -51,10 +53,14 @@ impl Protocol for Relay {
 }
 
 fn explore(nodes: &[&str], relay: Relay) -> Checked<Relay> {
+    scenario("relay", relay).names(nodes).explore()
+}
+
+fn scenario(name: &str, relay: Relay) -> Scenario<Relay> {
     let empty = Invariant::<Relay>::nodes("empty", "Nothing is stored.", |_, nodes| {
         nodes[1].state.as_ref().map_or(Ok(()), |text| violated(format!("{text:?} is stored")))
     });
-    Scenario::new("relay", relay, 2).names(nodes).invariant(empty).explore()
+    Scenario::new(name, relay, 2).invariant(empty)
 }
 
 fn relay(nodes: &[&str], text: &str, letter: char) -> Checked<Relay> {
@@ -228,4 +234,13 @@ fn a_failing_test_shows_a_string_unchanged() {
     let checked = relay(&["n1", "n2"], "n0  → n1", '"');
     let message = panic_message(|| checked.assert_holds());
     assert!(message.contains(r#""n0  → n1" is stored"#), "{message}");
+}
+
+#[test]
+fn a_scenario_with_a_long_name_is_saved() {
+    let relay = Relay { text: "x".to_string(), letter: 'a', is_described: false };
+    let checked = scenario(&"分断されても合意する".repeat(9), relay).explore();
+    let message = panic_message(|| checked.assert_holds());
+    let mut paths = message.split_whitespace().filter(|word| word.ends_with(".json"));
+    assert!(paths.any(|path| Path::new(path).is_file()), "{message}");
 }

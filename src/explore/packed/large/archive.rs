@@ -17,7 +17,7 @@ use std::path::{Path, PathBuf};
 use crate::explore::packed::large::block::{BlockSummary, StateBlock};
 use crate::explore::packed::large::checkpoint::Checkpoint;
 use crate::explore::packed::large::encoding::{checksum, try_value, value_part};
-use crate::util::folder::sync_dir;
+use crate::util::folder::{create_temporary, sync_dir};
 use crate::util::lists::SharedSort;
 use crate::util::shell;
 use crate::util::words::pluralize;
@@ -220,15 +220,8 @@ impl Archive {
     /// Creates an empty archive. Its files are unlinked, so they vanish however the process ends.
     pub(super) fn temporary(dir: &Path) -> io::Result<Archive> {
         Archive::from_files(dir, &|_| {
-            let mut nth = 0;
-            loop {
-                let path = dir.join(format!("splitbrain-{}-{nth}", std::process::id()));
-                match File::create_new(&path) {
-                    Ok(file) => return fs::remove_file(path).map(|()| file),
-                    Err(error) if error.kind() == io::ErrorKind::AlreadyExists => nth += 1,
-                    Err(error) => return Err(error),
-                }
-            }
+            let (path, file) = create_temporary(dir)?;
+            fs::remove_file(path).map(|()| file)
         })
     }
 

@@ -92,7 +92,9 @@ impl Identity {
             return Err(format!("another search is using {}", dir.display()));
         }
         let mut theirs = Vec::new();
-        file.read_to_end(&mut theirs).map_err(write_error)?;
+        // A longer file differs anyway.
+        let length = self.0.len() as u64 + BLOCK_BYTES;
+        file.take(length).read_to_end(&mut theirs).map_err(write_error)?;
         if !has_checkpoint(dir) && self.0.as_bytes().starts_with(&theirs) {
             let rest = &self.0.as_bytes()[theirs.len()..];
             file.write_all(rest).and_then(|()| file.sync_all()).map_err(write_error)?;

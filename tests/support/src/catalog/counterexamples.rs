@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use splitbrain::catalog::Catalog;
+use splitbrain::internal::input::FileKind;
 use splitbrain::internal::{abbreviate, read};
 use splitbrain::report::ReplayOutcome;
 use splitbrain::shrink::FixStatus;
@@ -16,7 +17,7 @@ use crate::files::{entries, repository};
 fn files(suite: &Suite) -> Vec<(PathBuf, String)> {
     let paths =
         entries(repository().join(suite.counterexamples)).into_iter().filter(|path| path.is_file());
-    paths.map(|path| (path.clone(), read(&path).expect("a file"))).collect()
+    paths.map(|path| (path.clone(), read(&path, FileKind::Run).expect("a file"))).collect()
 }
 
 fn names(catalog: &Catalog) -> BTreeSet<String> {
