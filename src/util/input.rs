@@ -38,7 +38,8 @@ impl FileKind {
         match self {
             // A plan has at most 10,000 faults, and TOML's parser needs up to 100 times the text.
             FileKind::Settings => 8 * MIB,
-            FileKind::Run | FileKind::History | FileKind::Log | FileKind::State => 4 * GIB,
+            FileKind::Run => GIB,
+            FileKind::History | FileKind::Log | FileKind::State => 4 * GIB,
             // A shard has 16 bytes for each run.
             FileKind::Campaign => 16 * GIB,
         }

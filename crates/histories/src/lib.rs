@@ -58,7 +58,7 @@ pub use datum::Datum;
 pub const MAX_DEPTH: usize = 128;
 
 /// The size in bytes from which an event is refused, in any format.
-pub const MAX_EVENT_BYTES: usize = splitbrain_text::MAX_RECORD_BYTES;
+const MAX_EVENT_BYTES: usize = splitbrain_text::MAX_RECORD_BYTES;
 
 /// The number of values of one event after which a reader asks again whether to continue, so that
 /// the caller's limit on memory covers a large event.

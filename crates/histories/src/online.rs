@@ -80,7 +80,7 @@ impl Checker {
     /// an interrupt.
     pub fn push(&mut self, line: &str) -> Result<(), Rejection> {
         let mut events = Vec::new();
-        let parsed = json::for_each(line, &mut |_, event| {
+        let parsed = json::for_each(line, &|| Ok(()), &mut |_, event| {
             events.push(event);
             Ok(())
         });

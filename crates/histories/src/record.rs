@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
-use splitbrain_text::{NUL_ADVICE, is_blank};
+use splitbrain_text::{NUL_ADVICE, is_blank, shortened};
 
 use super::datum::Datum;
 use super::edn::Reader;
@@ -357,8 +357,8 @@ impl Records {
     /// Returns notes on the parts of the file that were ignored, and on lost order within a client.
     pub fn notes(&self) -> Vec<String> {
         let ignored: Vec<&str> = self.ignored.iter().map(String::as_str).collect();
-        let ignored =
-            (!ignored.is_empty()).then(|| format!("ignored fields: {}", ignored.join(", ")));
+        let ignored = (!ignored.is_empty())
+            .then(|| format!("ignored fields: {}", shortened(&ignored.join(", "))));
         let touching = (self.touching > 0).then(|| {
             format!(
                 "operations that touch or overlap are concurrent in real time, also within one client \
@@ -367,8 +367,8 @@ impl Records {
             )
         });
         let names: Vec<String> = self.non_clients.iter().map(Process::to_string).collect();
-        let non_clients =
-            (!names.is_empty()).then(|| format!("skipped as not clients: {}", names.join(", ")));
+        let non_clients = (!names.is_empty())
+            .then(|| format!("skipped as not clients: {}", shortened(&names.join(", "))));
         [self.overruled_times(), ignored, non_clients, touching].into_iter().flatten().collect()
     }
 
