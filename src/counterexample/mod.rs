@@ -38,7 +38,7 @@ use crate::util::input::FileKind;
 
 pub use crate::scenario::failure::ViolationKind;
 pub use error::FileError;
-pub(crate) use error::{what_has_changed, what_is_wrong};
+pub(crate) use error::what_has_changed;
 pub(crate) use files::{read, write_to_first_free, write_whole};
 pub use format::Header;
 pub(crate) use format::{parse, parse_for};

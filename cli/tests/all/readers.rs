@@ -86,6 +86,8 @@ fn a_refusal_names_its_cause() {
     // A long line makes the file large enough to be streamed.
     let long_log = format!("{START}{}\n", " ".repeat(1 << 20));
     let deep = "[".repeat(100_000);
+    let closed = format!("{deep}{}", "]".repeat(deep.len()));
+    let campaign = format!(r#"{{"format":"splitbrain-campaign","version":2,"campaign":{closed}}}"#);
     let cases: Vec<(&str, &str, Vec<u8>)> = vec![
         ("two encodings", "linearize", edn([b"\xE9", b"\xC3\xA9", b"\xE9"])),
         ("Shift JIS", "linearize", edn([b"a", b"\x95\x5C", b"\x95\x5C"])),
@@ -109,6 +111,7 @@ fn a_refusal_names_its_cause() {
         ("NaN in a log", CHECK_LOG, br#"{"node":"n0","state":NaN}"#.into()),
         ("a deep history", "linearize", deep.clone().into()),
         ("a deep log", CHECK_LOG, format!("{{\"state\":{deep}").into()),
+        ("a deep campaign", CAMPAIGN, campaign.into()),
         ("a deep plan", PLAN, format!("faults = {deep}").into()),
     ];
     for (case, command, bytes) in cases {

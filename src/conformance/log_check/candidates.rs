@@ -8,7 +8,7 @@ use super::cuts::SearchCut;
 use super::explanation::Explanation;
 use super::line::{LogLine, Verb};
 use crate::conformance::fields::{Side, abbreviate, is_explicit, kind, shape_hash};
-use crate::counterexample::what_is_wrong;
+use crate::counterexample::error::what_is_wrong;
 use crate::protocol::{Act, ClientId, NodeId, Protocol};
 use crate::system::untyped::{Value, ValueRole};
 use crate::util::lists::SharedSort;
