@@ -31,6 +31,7 @@ mod parameters;
 mod pictures;
 mod play;
 mod process;
+mod readers;
 mod recorded;
 mod ruled_out;
 mod saved;
