@@ -98,10 +98,16 @@ need_rustfmt_and_clippy() {
 }
 
 need_chromium() {
-    if ! command -v "${CHROMIUM:-chromium}" chromium-browser google-chrome; then
-        apt-get update
-        apt-get install -y --no-install-recommends chromium
-    fi
+    command -v "${CHROMIUM:-chromium}" chromium-browser google-chrome || install_from_debian chromium
+}
+
+need_firefox() {
+    command -v firefox firefox-esr || install_from_debian firefox-esr
+}
+
+install_from_debian() { # package
+    apt-get update
+    apt-get install -y --no-install-recommends "$1"
 }
 
 # Installs packages of conda-forge below the target folder, and puts them on the path.

@@ -6,9 +6,10 @@ use crate::explore::{Exploration, Limits, ReachError, explore, reach};
 use crate::observer::Observer;
 use crate::scenario::verdict::Verdict;
 use crate::scenario::{NO_PANIC, Scenario};
-use crate::system::Start;
+use crate::system::replay::replayed;
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyScenario, AnyStep};
+use crate::system::{Replay, Start};
 use crate::util::words::{pluralize, quantity};
 
 impl Play {
@@ -26,16 +27,16 @@ impl Play {
         limits: &Limits,
         observer: &mut dyn Observer,
     ) -> Result<FoundPath, NoPath> {
-        let (from, taken) = self.starting_after(self.decode(path).steps);
+        let from = self.starting_after(self.decode(path).steps);
         if self.scenario.goals.iter().any(|goal| goal.name == target) {
             self.find_goal(&from, target, limits, observer)
         } else {
-            self.find_violation((from, &taken), target, limits, observer)
+            self.find_violation(from, target, limits, observer)
         }
     }
 
-    /// Returns the scenario whose search begins after the steps `taken`, and the steps before that.
-    fn starting_after(&self, taken: Vec<AnyStep>) -> (AnyScenario, Vec<AnyStep>) {
+    /// Returns the scenario whose search begins after the steps `taken`.
+    fn starting_after(&self, taken: Vec<AnyStep>) -> AnyScenario {
         let setup = self.setup();
         let (taken, waypoints) = if setup.starts_with(&taken) {
             (setup.to_vec(), self.scenario.waypoints.clone())
@@ -44,9 +45,9 @@ impl Play {
         };
 
         let mut steps = Start::of_trace(&self.scenario, &self.start_steps).steps;
-        steps.extend_from_slice(&taken);
+        steps.extend(taken);
         let prefix = (!steps.is_empty()).then_some(("the steps so far", steps));
-        (Scenario { prefix, waypoints, ..self.scenario.clone() }, taken)
+        Scenario { prefix, waypoints, ..self.scenario.clone() }
     }
 
     fn find_goal(
@@ -73,15 +74,27 @@ impl Play {
 
     fn find_violation(
         &self,
-        (mut from, taken): (AnyScenario, &[AnyStep]),
+        mut from: AnyScenario,
         target: &str,
         limits: &Limits,
         observer: &mut dyn Observer,
     ) -> Result<FoundPath, NoPath> {
         from.require_property(target).map_err(NoPath::because)?;
-        let mut earlier = self.first_violations(taken).into_iter();
-        if let Some((length, _)) = earlier.find(|(_, found)| found.invariant == target) {
-            return Ok(FoundPath { way: self.encode(&taken[..length]), file: None });
+        let invariant = self.scenario.find_invariant(target);
+        let path = |trace: &[AnyStep], violation| {
+            // A path cannot show a violation of liveness, so that comes with a file.
+            let is_liveness = invariant.is_some_and(|it| self.needs_search(it));
+            let file = is_liveness.then(|| self.file(trace.to_vec(), violation));
+            FoundPath { way: self.codes_of(trace), file: file.flatten() }
+        };
+
+        // The steps so far may have violated it. Whether they recover, or form a lasso, is left to the search.
+        if let Some((_, steps)) = &from.prefix
+            && invariant.is_none_or(|it| it.convergence_rules().is_some() || !self.needs_search(it))
+            && let Replay::Breaks { steps: length, violation } =
+                replayed(&from, steps, Some(target))
+        {
+            return Ok(path(&steps[..length], violation));
         }
 
         // Other invariants may already be violated, and a search cannot start in such a state.
@@ -90,14 +103,10 @@ impl Play {
         let limits = Limits { only: Some(target.to_string()), ..limits.clone() };
         let explored =
             explore(&from, &limits, observer).map_err(|error| NoPath::because(error.into()))?;
-        let Some(found) = explored.found.iter().find(|found| found.invariant == target) else {
-            return Err(self.no_path(&explored, &format!("a violation of `{target}`")));
-        };
-
-        // A path cannot show a violation of liveness, so that comes with a file.
-        let is_liveness = from.find_invariant(target).is_some_and(|it| self.needs_search(it));
-        let file = is_liveness.then(|| self.file(found.trace.clone(), found.violation()));
-        Ok(FoundPath { way: self.codes_of(&found.trace), file: file.flatten() })
+        match explored.found.iter().find(|found| found.invariant == target) {
+            Some(found) => Ok(path(&found.trace, found.violation())),
+            None => Err(self.no_path(&explored, &format!("a violation of `{target}`"))),
+        }
     }
 
     fn codes_of(&self, trace: &[AnyStep]) -> Vec<String> {

@@ -12,7 +12,7 @@ use crate::scenario::Violation;
 use crate::shrink::Minimality;
 use crate::system::replay::replay_all;
 use crate::system::untyped::AnyStep;
-use crate::system::{LastStep, SearchState};
+use crate::system::{LastStep, Replay, SearchState};
 
 impl Play {
     /// Returns the steps of `path` as a counterexample file, if the protocol is serializable. If
@@ -52,13 +52,17 @@ impl Play {
             steps.retain(|step| !matches!(step.act, Act::Drop { .. }));
         }
         let minimality = Minimality::AsFound;
-        self.text_of(&Counterexample::new(
-            &self.scenario,
-            steps,
-            violation,
-            FoundBy::Hand,
-            minimality,
-        ))
+        let mut file =
+            Counterexample::new(&self.scenario, steps, violation, FoundBy::Hand, minimality);
+
+        // A simulation checks `converges` in few states, and a replay in each.
+        let invariant = self.scenario.find_invariant(&file.invariant);
+        if invariant.is_some_and(|it| it.convergence_rules().is_some())
+            && let Replay::Breaks { steps, violation } = file.replayed(&self.scenario)
+        {
+            file = file.ending_at(steps, &violation.needing(file.needs()));
+        }
+        self.text_of(&file)
     }
 
     pub(super) fn text_of(&self, file: &Counterexample) -> Option<String> {

@@ -155,6 +155,27 @@ fn a_search_keeps_the_setup_of_its_scenario() {
 }
 
 #[test]
+fn a_search_notices_that_the_steps_so_far_have_already_failed_to_converge() {
+    let catalog = catalog();
+    let page =
+        Page::new(&catalog, json!({ "address": { "model": "lock", "bug": "never-expires" } }));
+    let sought = "served-in-the-end";
+    let mut way = page.ask("/find", json!({ "sought": sought }))["way"].clone();
+    let grant = page.view(&way)["next"]
+        .as_array()
+        .expect("steps")
+        .iter()
+        .find(|it| it["kind"] == "deliver")
+        .expect("the grant")["code"]
+        .clone();
+    way.as_array_mut().expect("codes").push(grant);
+
+    let found = page.ask("/find", json!({ "way": joined(&way), "sought": sought }));
+    let continued = Page::new(&catalog, json!({ "file": found["file"] }));
+    continued.assert_violates(&continued.recorded(), sought);
+}
+
+#[test]
 fn an_answer_is_about_the_property_that_was_sought() {
     let catalog = catalog();
     let page = Page::new(&catalog, json!({ "address": { "model": "raft", "bug": "double-vote" } }));
@@ -211,21 +232,45 @@ fn a_running_cluster_with_any_bug_saves_what_it_shows() {
 }
 
 #[test]
+fn a_simulated_run_that_stalls_saves_its_plan() {
+    let catalog = catalog();
+    let model = catalog.model("raft").expect("a model");
+    let bug = model.bug("candidate-never-retries").expect("a bug");
+    let scenario = bug.simulated.0.to_string();
+    let request = Request { scenario, bug: Some(bug.name.to_string()), ..Request::default() };
+    let stalled = (0..200).find_map(|number| {
+        let (mut run, end) = simulated(model, &request, number)?;
+        let is_stall =
+            parse_json(&run.frames(end, end).expect("its end"))["end"]["is_stall"] == true;
+        is_stall.then_some((run, end))
+    });
+    let (mut run, end) = stalled.expect("a run that stalls");
+    assert_eq!(assert_saves_what_it_shows(&catalog, &mut run, end), 1);
+}
+
+/// Returns a simulated run with its length, if it fails.
+fn simulated(model: &dyn AnyModel, request: &Request, number: u64) -> Option<(LiveRun, usize)> {
+    let plan = model.plan(request, &Plans::default(), 1, number).expect("a plan");
+    let play = model.play(request).expect("a scenario").simulating(&plan, (1, number));
+    let mut run = play.live("").expect("a run");
+    let end = run.advance(3_000);
+    run.violation(end).is_some().then_some((run, end))
+}
+
+#[test]
 fn a_simulated_run_that_fails_for_liveness_saves_that_failure() {
     let catalog = catalog();
-    for (model, bug) in [("lock", "never-expires"), ("raft", "candidate-never-retries")] {
+    for (model, bug) in [("lock", "never-expires"), ("phi_accrual", "never-trusts-again")] {
         let model: &dyn AnyModel = catalog.model(model).expect("a model");
         let scenario = model.bug(bug).expect("a bug").simulated.0.to_string();
         let request = Request { scenario, bug: Some(bug.to_string()), ..Request::default() };
-        let failed = (0..100).find_map(|number| {
-            let plan = model.plan(&request, &Plans::default(), 1, number).expect("a plan");
-            let play = model.play(&request).expect("a scenario").simulating(&plan, (1, number));
-            let mut run = play.live("").expect("a run");
-            let end = run.advance(3_000);
-            run.violation(end).is_some().then_some((run, end))
-        });
+        let failed = (0..100).find_map(|number| simulated(model, &request, number));
         let (mut run, end) = failed.expect("a run that fails");
-        assert_eq!(assert_saves_what_it_shows(&catalog, &mut run, end), 1, "{bug}");
+        let invariant = run.violation(end).expect("a violation").invariant.clone();
+
+        // The file ends at the first state from which the run fails. The page opens it to show that run.
+        let page = Page::new(&catalog, json!({ "file": run.save(end).expect("a file") }));
+        page.assert_violates(&page.recorded(), &invariant);
     }
 }
 
@@ -260,7 +305,7 @@ fn a_damaged_file_says_where_and_why_as_replay_does() {
 fn a_file_that_does_not_open_is_explained_without_rust() {
     let (catalog, good) = (catalog(), saved("raft-forgot-vote"));
     let other_model = good.replace("\"raft\"", "\"mine\"");
-    for text in ["", "hello", &good[..300], &other_model, &good.replace("RequestVote", "Ask")] {
+    for text in ["", "hello", &good[..300], &other_model, &good.replace("request_vote", "ask")] {
         let refusal = Page::new(&catalog, json!({ "file": text })).try_ask("/window", json!({}));
         let refusal = refusal.expect_err("it is refused");
         assert!(["::", "serde", "schema"].iter().all(|it| !refusal.contains(it)), "{refusal}");

@@ -187,6 +187,8 @@ function showPosition(at, menu) {
 // Loads what a position needs, and draws it. Returns whether no other command has come meanwhile.
 async function show(position, isLatest, live = page.live) {
   try {
+    // An action of an earlier command may still be on its way.
+    await inTurn(() => {});
     await loadUntil(live, position + LOOKAHEAD, isLatest);
     const at = Math.min(position, live.steps.length),
       wantsMenu = !recording && (page.popup || (page.live && isMenuOpen()) || page.shown.menu);

@@ -33,6 +33,6 @@ function fit() {
 listen();
 addEventListener('resize', fit);
 // A note takes its room from the rest.
-new ResizeObserver(() => requestAnimationFrame(fit)).observe($('note'));
+new ResizeObserver(fit).observe($('note'));
 addEventListener('popstate', arrive);
 arrive();

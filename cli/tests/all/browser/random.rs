@@ -65,7 +65,7 @@ impl Browser {
                 let name =
                     self.eval(&format!("document.elementFromPoint(...{target:?}).textContent"));
                 self.driver.click_at(target, clicks, Duration::ZERO);
-                format!("{clicks} × {name}")
+                format!("{clicks} × {:.40}", name.to_string())
             }
             12..18 => {
                 let key = random.pick(&KEYS);

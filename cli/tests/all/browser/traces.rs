@@ -144,7 +144,7 @@ fn stale_link_replays_its_valid_prefix() {
     browser.open(&server.1);
     let first = browser.eval("options[0].code");
     let link = format!("{}#{}.999z.0a", server.1, first.as_str().expect("a code"));
-    browser.open(&link);
+    browser.open_stage(&link);
     browser.wait_until("at === 1 && / 1:/.test($('note').textContent)");
     browser.assert_no_errors();
 }
