@@ -264,6 +264,7 @@ export function listen() {
     click: onClick,
     mouseover: pointAt,
     focusin: pointAt,
+    focusout: ({ relatedTarget }) => relatedTarget || pointAt({ target: document.body }),
     keydown: onKey,
     change: onChange,
   };

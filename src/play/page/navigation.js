@@ -131,9 +131,11 @@ export async function open(choose, { position = '', stage = page.shown.stage } =
     );
   } catch (error) {
     if (!isLatest()) return false;
-    paintChoices();
     if (wasRunning && page.isPainted) paint();
     fail(error);
     return false;
+  } finally {
+    // A list shows the reader's choice, even if that has come to nothing.
+    paintChoices();
   }
 }

@@ -58,6 +58,8 @@ impl Firefox {
         browser.receive();
         browser.call("NewSession", json!({}));
         browser.call("SetTimeouts", json!({ "script": 3_000 * TIMEOUT_SECONDS }));
+        // Its first page allows no scripts.
+        browser.call("Navigate", json!({ "url": "about:blank" }));
         browser
     }
 

@@ -98,6 +98,7 @@ impl Browser {
             "(key => !key || !document.dispatchEvent(new KeyboardEvent('keydown', { key })) && false)
                (popup || !$('note').hidden ? 'Escape' : isRunning || autoplay ? 'r' : '')",
         );
+        self.eval("document.activeElement.blur()");
         self.driver.click_at([2.0, 2.0], 1, Duration::ZERO);
         self.eval("new Promise(go => requestAnimationFrame(() => requestAnimationFrame(go)))");
         self.address();
