@@ -65,7 +65,7 @@ KINDS_INTRODUCTION = """\
 # What each kind of run costs and finds
 
 These are the runs behind the rows of `drafts` in [guard.md](guard.md), and are recorded with them.
-Each run counts once for its [kind](../../src/simulate/details.md#kinds-of-run), and once for its scale.
+Each run counts once for its [kind](../../src/simulate/plan/table.rs), and once for its scale.
 A check ends at its first failure, so a row without failures may only have been slower than another.
 
 | draft | row | steps | share of steps | failures |

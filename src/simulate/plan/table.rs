@@ -1,7 +1,10 @@
 //! The table of runs: which kinds exist, when each applies and how often.
 //!
 //! A run takes the first row of [`KINDS`] that applies to its scenario and has its turn, and likewise
-//! the first row of [`SCALES`]. `details.md` gives the reason for each row.
+//! the first row of [`SCALES`].
+//!
+//! No one way to sample faults finds every bug, so a campaign mixes several. Taking turns leaves no
+//! row out of a short campaign, and lets `--first-run` repeat any run.
 
 use crate::simulate::plan::row::{Every, Kind, Sample, ScaleRow, Turns, every};
 use crate::simulate::plan::{added_scales, idle, pace, splits, tail};
@@ -10,6 +13,7 @@ use crate::simulate::plan::{failover, nemesis};
 
 /// How runs get their plans.
 pub(in crate::simulate) const KINDS: &[Kind] = &[
+    // Real timeouts outlast ordinary faults.
     #[cfg(feature = "programs")]
     Kind {
         name: "failover",
@@ -17,6 +21,7 @@ pub(in crate::simulate) const KINDS: &[Kind] = &[
         turns: Turns::ExtraPaced(FAILOVER),
         sample: Sample::Paced(failover::sample),
     },
+    // The steps of programs are costly, so their faults are aimed.
     #[cfg(feature = "programs")]
     Kind {
         name: "tactics",
@@ -24,24 +29,28 @@ pub(in crate::simulate) const KINDS: &[Kind] = &[
         turns: Turns::SparsePaced,
         sample: Sample::Paced(nemesis::sample),
     },
+    // A deep bug needs several faults at the right moments, and few requests.
     Kind {
         name: "paced",
         applies: |_, strategy| strategy.plans.allow_pacing(),
         turns: Turns::Paced(Every::ONE),
         sample: Sample::Paced(pace::sample),
     },
+    // A late message may matter only after a change of leader.
     Kind {
         name: "tail-partitions",
         applies: splits::applies,
         turns: Turns::Tail(every(4, 2)),
         sample: Sample::Planned(tail::sample_with_splits),
     },
+    // A whole exchange can overtake one message.
     Kind {
         name: "tail",
         applies: |_, strategy| strategy.has_tail_runs(),
         turns: Turns::Tail(Every::ONE),
         sample: Sample::Planned(tail::sample),
     },
+    // A token can expire without a timer, so clients wait for long in this row and the next two.
     Kind {
         name: "long-gaps",
         applies: idle::applies,
@@ -60,18 +69,21 @@ pub(in crate::simulate) const KINDS: &[Kind] = &[
         turns: Turns::Timed(every(40, 27)),
         sample: Sample::Planned(|run, stream| idle::sample(run, stream, idle::MEDIUM_GAP)),
     },
+    // An `interval` makes up for missed ticks, so all nodes are paused once.
     Kind {
         name: "long-pause",
         applies: idle::applies,
         turns: Turns::Timed(every(40, 37)),
         sample: Sample::Planned(idle::sample_with_pause),
     },
+    // Independent faults rarely leave several leaders in a row with a minority.
     Kind {
         name: "partitions",
         applies: splits::applies,
         turns: Turns::Timed(every(4, 2)),
         sample: Sample::Planned(splits::sample),
     },
+    // Some bugs need many requests or a long time.
     Kind {
         name: "timed",
         applies: |_, _| true,
@@ -83,6 +95,7 @@ pub(in crate::simulate) const KINDS: &[Kind] = &[
 /// How long runs last. No period is a multiple of 4, so that each scale has runs with shifting
 /// partitions and runs without.
 pub(in crate::simulate) const SCALES: &[ScaleRow] = &[
+    // The pilot runs may have missed a timeout that is counted in ticks.
     ScaleRow {
         name: "many-ticks",
         applies: |scenario, _| scenario.fits_runs(),
@@ -91,6 +104,7 @@ pub(in crate::simulate) const SCALES: &[ScaleRow] = &[
         seeds: every(8, 0),
         choose: added_scales::for_many_ticks,
     },
+    // Fitting the runs to the timers must not hide a bug.
     ScaleRow {
         name: "default-length",
         applies: |scenario, _| scenario.fits_runs(),
@@ -98,6 +112,7 @@ pub(in crate::simulate) const SCALES: &[ScaleRow] = &[
         seeds: Every::ONE,
         choose: added_scales::for_default_length,
     },
+    // A fault must outlast a timeout that is counted in ticks.
     ScaleRow {
         name: "counted-timeout",
         applies: |scenario, _| scenario.fits_runs(),
@@ -105,6 +120,7 @@ pub(in crate::simulate) const SCALES: &[ScaleRow] = &[
         seeds: Every::ONE,
         choose: added_scales::for_counted_timeouts,
     },
+    // Other runs end after a limited number of requests, before a long fault phase is over.
     ScaleRow {
         name: "given-length",
         applies: added_scales::has_long_phase,
@@ -112,6 +128,7 @@ pub(in crate::simulate) const SCALES: &[ScaleRow] = &[
         seeds: Every::ONE,
         choose: added_scales::for_given_length,
     },
+    // Idle gaps need hours.
     ScaleRow {
         name: "idle",
         applies: idle::applies,
@@ -148,15 +165,6 @@ mod tests {
         let taken = Vec::from_iter((0..100).flat_map(round).map(first_row));
         for (row, kind) in KINDS.iter().enumerate() {
             assert!(taken.contains(&Some(row)), "earlier rows hide `{}`", kind.name);
-        }
-    }
-
-    #[test]
-    fn every_row_is_documented() {
-        let kinds = KINDS.iter().map(|kind| kind.name);
-        for name in kinds.chain(SCALES.iter().map(|row| row.name)) {
-            let is_documented = include_str!("../details.md").contains(&format!("`{name}`"));
-            assert!(is_documented, "details.md lacks `{name}`");
         }
     }
 }
