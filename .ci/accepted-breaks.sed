@@ -1,8 +1,8 @@
 # The accepted breaks of programs that follow the docs of the latest release. `.ci/promise` and
 # `.ci/programs released` apply these edits to that release's code and commands, with `sed -Ez`.
 #
-# Each paragraph is one break. Its `Upgrade:` line must be in CHANGELOG.md, under "Upgrading" of the
-# first release there. Its edits do what that line tells a user to do.
+# Each paragraph is one break. Its `Upgrade:` line must be in docs/upgrading.md, in the first
+# section there. Its edits do what that line tells a user to do.
 
 # Upgrade: For the module `conformance`, `Scenario::check_log` and `Scenario::generate_tests`, add `features = ["conformance"]` to the dependency.
 # No edit is needed, because the released code is built in packages that have the engine's features.
