@@ -1,7 +1,8 @@
 //! Measures how long a user waits for a passing check, beside a handwritten loop. Like a user's
 //! tests, this package is not optimised.
 //!
-//! `waits BUDGET REPEATS` prints the tables of docs/performance.md. It needs Linux.
+//! `waits BUDGET REPEATS` prints the tables of docs/performance.md and benches/README.md. It needs
+//! Linux.
 
 #![allow(clippy::duplicate_mod, reason = "`handlers/` is compiled for the engine and for the loop")]
 

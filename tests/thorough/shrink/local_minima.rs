@@ -116,7 +116,7 @@ fn only_a_search_of_the_scenario_claims_its_bounds() {
     assert_eq!(shrunk.unwrap().minimality.describe(&bounds), "a bounded search found none shorter");
 }
 
-/// Prints the lengths that docs/performance.md reports.
+/// Prints the lengths that benches/README.md describes.
 #[test]
 #[ignore = "slow"]
 fn nine_of_ten_seeds_end_near_the_shortest_trace() {
