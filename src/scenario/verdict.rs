@@ -151,8 +151,6 @@ impl Evidence {
 }
 
 /// The result of a check. Reports print its bounds and assumptions next to it.
-///
-/// The [laws of verdicts](crate::testing#laws-of-verdicts) say which changes cannot affect it.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(tag = "verdict", rename_all = "snake_case")]
 pub enum Verdict {

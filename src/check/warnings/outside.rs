@@ -20,7 +20,7 @@ const SEARCH_STUCK: Share = Share { after_proof: 0.02, after_sample: 0.015 };
 const SAMPLE_STUCK: Share = Share { after_proof: 0.005, after_sample: 0.02 };
 
 /// The most inputs of a simulated run with repeated scripts. Models keep their counters in bytes, and
-/// more inputs would report those that overflow.
+/// more inputs would report those that overflow. Longer scripts are still sent twice.
 const MAX_REPEATED_INPUTS: usize = 48;
 
 pub(super) fn warn(runner: &mut Runner<'_>) {

@@ -1,6 +1,4 @@
 //! The compact diagram: about one row for each step, and the states that the invariant read.
-//!
-//! It is needed only after a failure, so all of it is compiled by its caller.
 
 mod conflict;
 pub(super) mod continuation;

@@ -4,6 +4,11 @@
 //! It discards obsolete messages and merges symmetric states, and proves both reductions as it
 //! runs. `Limits::keep_obsolete` and `Limits::symmetry_from` disable them.
 //!
+//! A global state consists of one slot for each node, the fault budget spent so far, and the
+//! monitors' states. A slot is a node's local state together with the messages in flight to it. There
+//! are far fewer distinct slots than global states, so each part is interned, and a step is a few
+//! table lookups.
+//!
 //! Read it in this order:
 //!
 //! - [`tables`]: **slots**, and the tables of their transitions.

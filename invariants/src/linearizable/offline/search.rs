@@ -1,4 +1,9 @@
 //! The offline search: depth first over the responses, within limits that grow at a dead end.
+//!
+//! A dead end is usually caused by a choice a few responses earlier, but a plain search would first
+//! try every combination of the operations of unknown outcome. So the stages limit how far it
+//! backtracks, and how many of those operations it uses. The last stage has no limits, so the stages
+//! change neither the verdict nor the reported operation.
 
 use super::frame::{Step, Stepper};
 use super::interner::Values;

@@ -1,4 +1,4 @@
-//! The law that `check` misses nothing by leaving out drops. src/testing/details.md states it.
+//! The law that `check` misses nothing by leaving out drops. `README.md` states it.
 //!
 //! For more cases, run `PROPTEST_CASES=5000 cargo test drop_law -- --nocapture`.
 

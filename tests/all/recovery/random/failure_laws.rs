@@ -1,4 +1,4 @@
-//! The laws about failures and their files, for safety and liveness. src/testing/details.md states
+//! The laws about failures and their files, for safety and liveness. `README.md` states
 //! them.
 //!
 //! For other cases, run `FIRST_CASE=1000 PROPTEST_CASES=500 cargo test failure_laws`.

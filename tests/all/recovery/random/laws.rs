@@ -1,4 +1,4 @@
-//! Laws that relate the verdicts of two checks, and so need no oracle. src/testing/details.md states
+//! Laws that relate the verdicts of two checks, and so need no oracle. `README.md` states
 //! them with their exceptions.
 //!
 //! For other cases, run `FIRST_CASE=1000 PROPTEST_CASES=5000 cargo test laws -- --nocapture`.

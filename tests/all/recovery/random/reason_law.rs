@@ -1,4 +1,4 @@
-//! The law that the text of a reason decides nothing. src/testing/details.md states it.
+//! The law that the text of a reason decides nothing. `README.md` states it.
 //!
 //! For other cases, run `FIRST_CASE=1000 PROPTEST_CASES=500 cargo test reason_law`.
 
