@@ -1,4 +1,4 @@
-//! Checks the charts in docs/simulation.md against a generated report.
+//! Checks the charts in docs/checking.md against a generated report.
 
 use test_support::files::read_text;
 use test_support::golden::golden;

@@ -68,7 +68,7 @@ mod jobs {
         only_safe.invariants.retain(|invariant| invariant.name != "acked");
         let check = || only_safe.check().assert_holds();
         let Some((_, printed)) = test_support::child::in_child(&[], check) else { return };
-        assert!(printed.contains(&super::blocks("docs/warnings.md", "text")[0]), "{printed}");
+        assert!(printed.contains(&super::blocks("docs/checking.md", "text")[1]), "{printed}");
     }
 }
 
@@ -107,7 +107,7 @@ mod election {
         let check =
             || unbounded.check_using(&CheckOptions::new().budget(0.1)).assert_no_violation();
         let Some((_, printed)) = test_support::child::in_child(&[], check) else { return };
-        assert!(printed.contains(&super::blocks("docs/exploration.md", "text")[0]), "{printed}");
+        assert!(printed.contains(&super::blocks("docs/checking.md", "text")[0]), "{printed}");
     }
 }
 

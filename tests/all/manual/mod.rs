@@ -184,5 +184,5 @@ fn one_table_defines_the_verdicts() {
     let mut pages = test_support::files::files_below(&Path::new(REPOSITORY).join("docs"));
     pages.retain(|page| page.extension().is_some_and(|extension| extension == "md"));
     pages.retain(|page| test_support::files::read_text(page).lines().any(defines));
-    assert_eq!(pages, [Path::new(REPOSITORY).join("docs/verdicts.md")]);
+    assert_eq!(pages, [Path::new(REPOSITORY).join("docs/checking.md")]);
 }
