@@ -12,7 +12,7 @@ use crate::util::errors::converts_to_string;
 #[error("{sentence}{}", listed(bounds))]
 pub struct NoPath {
     pub(super) sentence: String,
-    /// The bounds of the search, and its notes.
+    /// The bounds of the search.
     pub(super) bounds: Vec<String>,
     pub(super) obstacle: Option<Obstacle>,
 }

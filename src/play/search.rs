@@ -117,7 +117,7 @@ impl Play {
     fn no_path(&self, explored: &Exploration, sought: &str) -> NoPath {
         let states = quantity(explored.states as u64, "state");
         let mut obstacle = None;
-        let sentence = match (&explored.verdict, explored.found.first()) {
+        let mut sentence = match (&explored.verdict, explored.found.first()) {
             (_, Some(other)) => {
                 // A panic is usually the result of an earlier violation, which says more.
                 let steps = &other.trace[initial_step_count(&other.trace)..];
@@ -150,9 +150,17 @@ impl Play {
             ),
         };
 
+        if obstacle.is_none() {
+            if let Some(bug) = self.scenario.bug.as_ref().filter(|_| explored.marks.is_empty()) {
+                sentence += &format!(" It never reached the code of the bug {bug}.");
+            }
+            for note in &explored.searched.facts.notes {
+                sentence += &format!(" Note: {note:#}.");
+            }
+        }
+
         let bounds = self.scenario.exploration_bounds();
-        let bounds = bounds.iter().map(|bound| format!("{bound:#}"));
-        let notes = explored.searched.facts.notes.iter().map(|note| format!("{note:#}"));
-        NoPath { sentence, bounds: bounds.chain(notes).collect(), obstacle }
+        let bounds = bounds.iter().map(|bound| format!("{bound:#}")).collect();
+        NoPath { sentence, bounds, obstacle }
     }
 }

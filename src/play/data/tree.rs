@@ -23,8 +23,8 @@ pub(in crate::play) enum Tree {
     Node {
         text: String,
     },
-    /// A round and a node: `2.n1`.
-    Ballot {
+    /// A number and a node, which together order rounds: `2.n1`.
+    Round {
         text: String,
         number: String,
         node: usize,
@@ -84,7 +84,7 @@ impl Tree {
     /// Classifies an atom, which is shown as `text`.
     fn leaf(atom: &str, text: String) -> Tree {
         let node_id = |text: &str| text.strip_prefix('n').filter(|it| is_number(it))?.parse().ok();
-        let (round, proposer) = atom.split_once('.').unwrap_or_default();
+        let (round, owner) = atom.split_once('.').unwrap_or_default();
         let name = leading_name(atom);
 
         if is_literal(atom) && literal_len(atom) == Some(atom.len()) {
@@ -95,8 +95,8 @@ impl Tree {
             Tree::Number { text }
         } else if node_id(atom).is_some() {
             Tree::Node { text }
-        } else if let Some(node) = node_id(proposer).filter(|_| is_number(round)) {
-            Tree::Ballot { text, number: round.to_string(), node }
+        } else if let Some(node) = node_id(owner).filter(|_| is_number(round)) {
+            Tree::Round { text, number: round.to_string(), node }
         } else if name == atom {
             Tree::Word { text }
         } else {
@@ -152,7 +152,7 @@ mod tests {
             ("'…'", "literal"),
             ("17", "number"),
             ("n2", "node"),
-            ("2.n1", "ballot"),
+            ("2.n1", "round"),
             ("Follower", "word"),
             ("… 3 more", "omitted"),
             ("v2 in 1.n2", "text"),

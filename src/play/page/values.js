@@ -175,7 +175,7 @@ export function epochOf(value) {
     first = leaves.find(it => it.kind === 'number' || it.number);
   if (!first || leaves.some(it => it.kind === 'literal')) return;
   const number = first.number ?? first.text;
-  const isBallot = first === value && first.kind === 'ballot' && +number > 0;
+  const isBallot = first === value && first.kind === 'round' && +number > 0;
   return isBallot
     ? { text: first.text, hue: 3 * number + first.node }
     : { text: number, hue: +number };
