@@ -22,14 +22,16 @@ impl Play {
     }
 
     pub(super) fn save_steps(&self, mut steps: Vec<AnyStep>) -> Option<String> {
-        // A file has facts that its steps do not show, and those of a damaged one that cannot happen.
+        // A file has facts that its steps do not show. A damaged one stays as it is, unless the page
+        // shows another violation in it.
+        let violations = self.first_violations(&steps);
         if let Some(text) = &self.opened
             && steps[..] == self.recorded[..self.recorded_codes().len()]
+            && (self.damage.is_none() || violations.is_empty())
         {
             return Some(text.to_string());
         }
 
-        let violations = self.first_violations(&steps);
         let last = violations.iter().map(|(taken, _)| *taken).max();
         let end = violations.into_iter().find(|(taken, _)| Some(*taken) == last);
         let continued = self.unrecovered_by(&steps).filter(|run| {

@@ -36,7 +36,11 @@ pub(crate) fn print(page: &mut Page, path: &str, report: &ReplayReport) {
             let summary = if report.of_run {
                 format!("its run meets {} when it is repeated", report.invariant)
             } else {
-                format!("all of {}, without a violation", quantity(recorded, "step"))
+                format!(
+                    "all of {}, without violating {}",
+                    quantity(recorded, "step"),
+                    report.invariant
+                )
             };
             page.row("replayed", &summary);
         }

@@ -61,13 +61,14 @@ fn running_out_of_memory_is_inconclusive_and_does_not_blame_the_file() {
     };
     for source in ["", "- <"] {
         pin(&limited(&format!("explain {source} huge"), 2));
-        let check =
-            |file| limited(&format!("check-log raft_textbook --no-save {source} {file}"), 3);
-        let [huge, log] = ["huge", "log"].map(check);
-        pin(&huge);
-        // Either an allocation fails as for the huge file, or the memory limit is reached first.
-        let has_same_reason = log.lines().nth(1) == huge.replace("huge", "log").lines().nth(1);
-        assert!(has_same_reason || log.contains("--memory"), "{log}");
+        let check = |file, code| {
+            limited(&format!("check-log raft_textbook --no-save {source} {file}"), code)
+        };
+        // Its only line is beyond the limit on a record.
+        pin(&check("huge", 2));
+        // Either an allocation fails, or the memory limit is reached first.
+        let log = check("log", 3);
+        assert!(log.contains("out of memory") || log.contains("--memory"), "{log}");
     }
 }
 

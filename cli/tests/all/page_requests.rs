@@ -302,6 +302,16 @@ fn a_damaged_file_says_where_and_why_as_replay_does() {
 }
 
 #[test]
+fn a_file_that_violates_another_invariant_is_saved_with_that() {
+    let mut file = parse_json(&saved("lock-clock-skew"));
+    file["invariant"] = json!("served-in-the-end");
+    let catalog = catalog();
+    let page = Page::new(&catalog, json!({ "file": file.to_string() }));
+    assert!(page.view(&page.recorded())["damage"].is_string());
+    page.assert_violates(&page.recorded(), "mutual-exclusion");
+}
+
+#[test]
 fn a_file_that_does_not_open_is_explained_without_rust() {
     let (catalog, good) = (catalog(), saved("raft-forgot-vote"));
     let other_model = good.replace("\"raft\"", "\"mine\"");

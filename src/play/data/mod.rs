@@ -68,6 +68,8 @@ pub(super) struct PageView {
     proof: Vec<usize>,
     mistake: Option<step::MistakeData>,
     folds: Vec<Fold>,
+    /// The number of the recorded step after which faults stop, if the run then fails.
+    faults_stop: Option<usize>,
     /// The numbers of steps before and after the loop, if the run completes one.
     cycle: Option<(usize, usize)>,
 
@@ -150,6 +152,7 @@ impl Play {
             proof: view.proof.clone(),
             mistake: view.mistake.as_ref().map(|bug| self.mistake_data(bug)),
             folds: annotations.folds.clone(),
+            faults_stop: self.unrecovered.as_ref().map(|it| it.trace_len - self.start_steps.len()),
             cycle: annotations.cycle,
 
             menu: self.menu_data(&view.menu, skipped),

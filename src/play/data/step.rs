@@ -256,7 +256,8 @@ impl Play {
         }
     }
 
-    /// A violation concerns the nodes that its reason names, or else the `node` of its step.
+    /// A violation concerns the nodes that its reason names, or else the `node` of its step. No
+    /// single step violates liveness.
     pub(in crate::play) fn violation_data(
         &self,
         (name, reason): &(String, String),
@@ -264,7 +265,9 @@ impl Play {
         node: Option<usize>,
     ) -> ViolationData {
         let mut nodes = named_nodes(&self.node_names(), reason);
-        if nodes.is_empty() {
+        let is_liveness =
+            self.scenario.find_invariant(name).is_some_and(|it| self.needs_search(it));
+        if nodes.is_empty() && !is_liveness {
             nodes.extend(node);
         }
         ViolationData { name: name.clone(), reason: reason.clone(), step, nodes }

@@ -1,8 +1,8 @@
 // Says what to do next, whenever a running cluster waits for the reader.
 
 import { actionButton, buttons } from 'page/controls.js';
-import { esc } from 'page/dom.js';
-import { isAtEnd, isPlanned, lastChange, nextRequest, page } from 'page/state.js';
+import { esc, withCode } from 'page/dom.js';
+import { isAtEnd, isPlanned, isStage, lastChange, nextRequest, page } from 'page/state.js';
 
 // The routine steps after which a cluster counts as waiting, and the most requests that are suggested.
 const QUIET_STEPS = 12,
@@ -57,10 +57,13 @@ function nextAction() {
 
   const request = !isRunning && nextRequest(at);
   if (request) {
-    return `The run waits: ${listed([request])} is possible now. Send it, inject a fault, or press Run.
-      To make a request arrive late, send it and then pause its node.`.replace(/\n */, ' ');
+    const pause = offered(it => it.action.pause === request.node);
+    return `The run waits. You can send ${listed([request])}, or press Run. To make what the node has sent arrive late: ${listed(pause) || 'pause it.'}`;
   }
-  return isQuiet() ? whileQuiet() : '';
+  if (isQuiet()) return whileQuiet();
+  return isRunning || isAtEnd() || !isStage()
+    ? ''
+    : 'The cluster stands still. Press <b>Run</b> or <b>Forward</b>.';
 }
 
 // The scenario's assumptions may explain why a split or a pause has no effect.
@@ -80,7 +83,7 @@ export function adviceBands() {
   const remarks = [isAtEnd() && live.end.text, ...hints, assumptions()].filter(Boolean),
     action = nextAction();
   return [
-    ...(remarks.length ? [{ band: 'remark', html: esc(remarks.join(' ')) }] : []),
+    ...(remarks.length ? [{ band: 'remark', html: withCode(remarks.join(' ')) }] : []),
     ...(action ? [{ band: 'advice', html: action }] : []),
   ];
 }

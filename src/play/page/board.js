@@ -16,6 +16,8 @@ import { colour, epochOf, isSame, latest, leaf, words } from 'page/values.js';
 // The most columns of entries, and the fewest characters of a column of fields.
 const MAX_SLOTS = 8,
   MIN_COLUMN = 9;
+// The most fields that first try to get a column each.
+const MAX_COLUMNS = 7;
 // The approximate width of a character, and the most characters in a line of a cell.
 const CHAR_WIDTH = 9.5,
   CELL_CHARS = 19;
@@ -80,6 +82,7 @@ function fieldTable() {
   // The fields that find no room share the last column.
   let room =
     total - (keys.reduce((sum, key) => sum + widthOf(key), 0) > total ? 3 * MIN_COLUMN : 0);
+  if (keys.length <= MAX_COLUMNS && density < 3) room = Infinity;
   const columns = keys.filter(key => (room -= widthOf(key)) >= 0);
   const rest = fields.map(own => own.filter(([key]) => !columns.includes(key))),
     hasRest = rest.flat().length > 0;

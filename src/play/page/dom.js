@@ -33,10 +33,13 @@ function update(old, next) {
   });
 }
 
+// Like `esc`, for a message in which `names` are quoted.
+export const withCode = text => esc(text).replace(/`([\w -]+)`/g, '<code>$1</code>');
+
 // Shows a text and some HTML until the next action. The note has a row of its own, so it covers nothing.
 export function note(text, more = '') {
   const isNew = $('note').hidden;
-  patch($('message'), esc(text).replace(/`([\w -]+)`/g, '<code>$1</code>') + more);
+  patch($('message'), withCode(text) + more);
   $('note').hidden = !text;
   if (text && isNew) $('note').scrollIntoView({ block: 'nearest' });
 }

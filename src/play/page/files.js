@@ -35,7 +35,7 @@ export async function save(verb) {
 
     const { invariant } = JSON.parse(text);
     download(`${name}-${invariant || 'run'}.json`, 'application/json', text);
-    if (damage) note(`The file was saved as it is. ${damage}`);
+    if (damage && !page.violations.length) note(`The file was saved as it is. ${damage}`);
     else
       note(
         invariant

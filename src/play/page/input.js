@@ -168,6 +168,7 @@ function onClick(event) {
     const resumes = dismiss(),
       onlyCloses = !button || button.id === 'properties';
     if (onlyCloses) return resumes && toggleRunning();
+    if (resumes && ['save', 'page', 'link'].includes(button.id)) toggleRunning();
     if (resumes && (button.dataset.action || button.dataset.code) && !isBusy())
       page.isRunning = true;
   }

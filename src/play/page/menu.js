@@ -56,7 +56,7 @@ function optionButtons() {
   return (it, size = '') => {
     const isAlike = summaries.get(summary(it)).length > 1,
       { epoch, html } = described(it, isAlike ? Infinity : LABEL_WIDTH);
-    const isBare = (it.beyond && it.kind === 'crash') || size === 'bare';
+    const isBare = size === 'bare';
     if (!it.beyond && !isIdle(it) && !isCopy(it) && size !== 'bare' && digit < LAST_KEY)
       it.key = ++digit;
 

@@ -38,6 +38,12 @@ export function paintChoices() {
         ),
       ),
     );
+
+    // The parameters of the address that have no list.
+    const isShown = name =>
+      name in page.source.query && choices.sizes.every(it => it.name !== name);
+    const others = Object.entries(choices.parameters).filter(([name]) => isShown(name));
+    lists.push(...others.map(([name, value]) => `<span>${esc(name)} <b>${value}</b></span>`));
   }
   document.body.classList.toggle('has-choices', !!choices);
   patch($('choices'), lists.join(''));

@@ -1,7 +1,7 @@
 // Searches for a goal or a violation, and shrinks a run. There is one search at a time.
 
 import { leave, packedFile } from 'page/address.js';
-import { $, esc, note, plural } from 'page/dom.js';
+import { $, esc, note, plural, withCode } from 'page/dom.js';
 import { liveRequest, seek } from 'page/live.js';
 import { open } from 'page/navigation.js';
 import { stream } from 'page/server.js';
@@ -69,7 +69,7 @@ function explain({ sentence, bounds = [], ...answer }, sought, isFromStart) {
     );
   }
   const details = bounds.length
-    ? `<details><summary>Bounds</summary>${esc(bounds.join(' · '))}</details>`
+    ? `<details><summary>Bounds</summary>${withCode(bounds.join(' · '))}</details>`
     : '';
   note(sentence, ` ${buttons.join(' ')}${details}`);
 }

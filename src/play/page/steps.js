@@ -36,6 +36,8 @@ function logGist(before, after) {
   }
 }
 
+const isRestart = step => ['restart', 'wiped'].includes(step.kind);
+
 // Summarizes what a restart has changed in the node's state.
 function forgotten(step) {
   const changes = fieldChanges(step);
@@ -48,7 +50,7 @@ function forgotten(step) {
 // Summarizes a step as HTML: the node's new role, the end of its log, its first event, or a changed field.
 function gist(step, before, after) {
   if (!step.up) return '';
-  if (['restart', 'wiped'].includes(step.kind)) return forgotten(step);
+  if (isRestart(step)) return forgotten(step);
   if (isIdle(step)) return '<i>is unchanged</i>';
   if (page.view.is_transition_system)
     return step.changes
@@ -83,7 +85,7 @@ export function stepRow(k, style) {
 
   const label = width => {
     const { epoch, html } = described(step, width - 8 - result.replace(/<[^>]*>/g, '').length);
-    const outcome = `<span class="result ${view.is_transition_system ? 'changes' : ''}"><i>${esc(view.nodes[step.node])}</i> ${result}</span>`;
+    const outcome = `<span class="result ${view.is_transition_system ? 'changes' : isRestart(step) ? 'wide' : ''}"><i>${esc(view.nodes[step.node])}</i> ${result}</span>`;
     return `${badge(epoch || (before.epoch?.text !== after.epoch?.text && after.epoch))}<span class="what">${html}</span>${result && outcome}`;
   };
   const details = () => {

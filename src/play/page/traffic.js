@@ -87,6 +87,13 @@ function departure({ from, to, sent, end }) {
     : { time: timeAt(sent), share: 0 };
 }
 
+// A run that fails after faults stop has steps only for the losses that matter.
+function neverArrives({ sent, isHeld }) {
+  const { view, live, violations } = page;
+  const isFailure = ({ name }) => view.invariants.some(it => it.name === name && it.is_liveness);
+  return !live && !isHeld && view.skipped + sent <= view.faults_stop && violations.some(isFailure);
+}
+
 // Returns how far a message has come, from 0 to 1, and whether it is seen to be lost. Returns nothing once it has gone.
 export function flightProgress(flight) {
   const { live, now, isRunning } = page,
@@ -96,6 +103,7 @@ export function flightProgress(flight) {
       end === now || (isRunning && performance.now() - live.steps[end - 1].playedAt < LOSS_MS);
     return isRecent ? { share: 0.5, isLost } : undefined;
   }
+  if (neverArrives(flight)) return { share: 0.5, isLost: true };
   // What waits for a node that is down lies beside it.
   if (isHeld) return { share: page.frames[now][to].up ? 0.45 : 1, isWaiting: true };
   if (!live || !end) return { share: 0.3, isWaiting: true };

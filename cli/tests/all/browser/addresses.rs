@@ -69,6 +69,11 @@ fn the_bug_can_be_turned_off_by_a_button_or_at_the_end_of_the_address() {
     browser.click("Without the bug");
     browser.wait_until("view.bug === 'no-tags'");
 
+    // A parameter without a list is shown too.
+    browser.open_stage(&format!("{}?model=lock&excess-skew=1", server.1));
+    browser.wait_for("choices", "excess-skew 1");
+    browser.open_stage(&server.1);
+
     // The lists outlive the server.
     drop(server);
     browser.select("scenario", "three");

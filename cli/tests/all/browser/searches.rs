@@ -74,7 +74,9 @@ fn an_answer_covers_no_control_and_offers_the_failure_in_its_way() {
     browser.wait_until(&format!("at === 6 && {IS_VIOLATED}"));
     // On a phone, the violation is above the fold.
     browser.eval("scrollTo(0, 0)");
-    browser.wait_until("document.querySelector('.band.bad').getBoundingClientRect().bottom < 600");
+    browser.wait_until(
+        "document.querySelector('.band.bad').getBoundingClientRect().bottom <= innerHeight",
+    );
 
     // One step remains.
     browser.press_to_step("Backspace", 5);
@@ -97,6 +99,10 @@ fn a_found_failure_of_liveness_has_a_link() {
 
     browser.open_stage(&link);
     browser.wait_until(&format!("at === {steps} && violations.length && $('note').hidden"));
+    // No message seems to be on its way, and no node is to blame.
+    browser.press("s");
+    browser.wait_until("isStage() && !document.querySelector('.flight:not(.lost), .blamed')");
+    browser.press("s");
     // It is as short as can be, and stays what the link shows.
     browser.click("Shrink");
     browser.wait_for("note", "No shorter run");
