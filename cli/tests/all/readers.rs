@@ -73,7 +73,7 @@ fn histories_are_read_as_programs_write_them() {
         ("another surrogate pair", edn([b"a", br"\ud83d\ude00", br"\ud83d\ude01"]), 1),
         ("a regular expression", format!("{nemesis}{events}").into_bytes(), 0),
         ("a replacement character", edn(["a", "\u{fffd}", "\u{fffd}"].map(str::as_bytes)), 0),
-        ("Windows-1252 outside events", [log.as_bytes(), b"Looks good! ?(\x91?`)?"].concat(), 0),
+        ("Windows-1252 outside events", [log.as_bytes(), b"Looks good! ?(\x91?`)?\n"].concat(), 2),
     ] {
         let (actual, out, err) = run("linearize", &bytes);
         assert_eq!(actual, code, "{case}: {out}{err}");
@@ -91,7 +91,7 @@ fn a_refusal_names_its_cause() {
     let cases: Vec<(&str, &str, Vec<u8>)> = vec![
         ("two encodings", "linearize", edn([b"\xE9", b"\xC3\xA9", b"\xE9"])),
         ("Shift JIS", "linearize", edn([b"a", b"\x95\x5C", b"\x95\x5C"])),
-        ("Latin-1 in an event of a log", "linearize", b"\xE9\n0 :invoke :write \"\xE9\"".into()),
+        ("Latin-1 in an event of a log", "linearize", b"a\n0 :invoke :write \"\xE9\"".into()),
         ("Latin-1 in transactions", "check-isolation", edn([b"a", b"\xE9", b"a"])),
         ("Latin-1 in a log", CHECK_LOG, [START.as_bytes(), b"\xE9"].concat()),
         ("Latin-1 in a streamed log", CHECK_LOG, [long_log.as_bytes(), b"\xE9"].concat()),

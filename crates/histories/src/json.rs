@@ -12,7 +12,7 @@ use splitbrain_text::{head, is_blank, json_advice};
 use super::datum::Datum;
 use super::edn::unclosed;
 use super::number::number;
-use super::{MAX_EVENT_BYTES, POLL_INTERVAL, ParseError, Poll, Position};
+use super::{MAX_DEPTH, MAX_EVENT_BYTES, POLL_INTERVAL, ParseError, Poll, Position};
 
 /// Whether the first value is an object of JSON: its first key is in quotation marks.
 pub(super) fn detect(text: &str) -> bool {
@@ -108,9 +108,12 @@ fn parse_first(
     // Strip serde_json's position, which is relative to the remaining text.
     let message = error.to_string();
     let message = message.split(" at line ").next().unwrap_or_default();
-    // The limit of serde_json is `MAX_DEPTH`.
+    // serde_json refuses an array or an object at `MAX_DEPTH`, even an empty one.
     if message == "recursion limit exceeded" {
-        return Err(ParseError::too_deep(position));
+        return err_at!(
+            position,
+            "it reaches the limit of {MAX_DEPTH} levels of nesting; is this a history?"
+        );
     }
     let message = json_advice(text, error.line(), error.column()).unwrap_or(message);
     err_at!(position, "expected events as JSON objects: {message}")

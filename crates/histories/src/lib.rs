@@ -54,7 +54,8 @@ use splitbrain_text::shortened;
 pub use datum::Datum;
 
 /// The depth to which values may be nested in any format. An event is at depth 1, and in EDN each
-/// tag and each `#_` adds a level.
+/// tag and each `#_` adds a level. In JSON, an array or an object at this depth is refused even if
+/// it is empty.
 pub const MAX_DEPTH: usize = 128;
 
 /// The size in bytes from which an event is refused, in any format.
@@ -67,14 +68,9 @@ const POLL_INTERVAL: usize = 64;
 /// Fails if the caller has asked to stop.
 type Poll<'a> = &'a dyn Fn() -> Result<(), ParseError>;
 
-/// Returns the first line with U+FFFD, which a decoder puts in place of invalid bytes. The lines of
-/// a log that have no event do not count.
+/// Returns the first line with U+FFFD, which a decoder puts in place of invalid bytes.
 pub fn first_undecoded_line(text: &str) -> Option<usize> {
-    let is_log = log::detect(text);
-    let is_damaged = |line: &str| {
-        line.contains(char::REPLACEMENT_CHARACTER) && (!is_log || log::may_have_event(line))
-    };
-    text.lines().position(is_damaged).map(|index| index + 1)
+    text.lines().position(|line| line.contains(char::REPLACEMENT_CHARACTER)).map(|index| index + 1)
 }
 
 /// Parses one value in EDN.

@@ -2,8 +2,9 @@
 //! process, type, function, value and error, after whatever a logger puts in front.
 
 use std::borrow::Cow;
+use std::ops::Range;
 
-use splitbrain_text::{is_blank, without_colours};
+use splitbrain_text::{NUL_ADVICE, is_blank, without_colours};
 
 use super::datum::Datum;
 use super::edn::Reader;
@@ -24,11 +25,6 @@ pub(super) fn detect(text: &str) -> bool {
         && lines(text).any(|line| find_type(&line).is_some())
 }
 
-/// Returns whether `line` has the type of an event, even if the blanks around it are damaged.
-pub(super) fn may_have_event(line: &str) -> bool {
-    TYPES.iter().any(|kind| line.contains(kind))
-}
-
 /// Calls `visit` with each event, and returns the number of other lines.
 pub(super) fn for_each(
     text: &str,
@@ -36,8 +32,20 @@ pub(super) fn for_each(
     visit: &mut dyn FnMut(Position, Datum) -> Result<(), ParseError>,
 ) -> Result<usize, ParseError> {
     let mut skipped = 0;
-    for (index, line) in lines(text).enumerate() {
+    let mut lines = lines(text).enumerate().peekable();
+    while let Some((index, line)) = lines.next() {
         let line = line.as_ref();
+        let start = Position { line: index + 1, column: 1 };
+        if line.contains('\0') {
+            return Err(ParseError::at(start, NUL_ADVICE));
+        }
+        if lines.peek().is_none() && !text.ends_with(['\n', '\r']) && !may_end_log(line) {
+            return err_at!(
+                start,
+                "the last line has no line break, and may be cut off or in another encoding; \
+                 use UTF-8 for the whole file, and end the line if it is complete"
+            );
+        }
         let Some(kind) = find_type(line) else {
             skipped += usize::from(!line.chars().all(is_blank));
             continue;
@@ -45,7 +53,7 @@ pub(super) fn for_each(
         let before = line[..kind.start].trim_end();
         let process = before.rsplit(is_blank).next().unwrap_or_default();
         let column = before.chars().count() - process.chars().count() + 1;
-        let position = Position { line: index + 1, column };
+        let position = Position { column, ..start };
         if line.len() > MAX_EVENT_BYTES {
             return Err(ParseError::too_large(position));
         }
@@ -67,21 +75,42 @@ pub(super) fn for_each(
             (name("process"), parse(process)?.unwrap_or(Datum::Nil)),
             (name("type"), Datum::Name(line[kind.start + 1..kind.end].to_string())),
         ];
+        let mut fields_end = kind.end;
         for field in ["f", "value"] {
             if let Some((_, value)) = rest.value().map_err(shift)? {
                 fields.push((name(field), value));
+                fields_end = line.len() - rest.rest().len();
             }
         }
-        let mut words = rest.rest().split_whitespace();
-        if words.next().is_some_and(|word| word.parse::<u64>().is_ok())
-            && words.next().is_some_and(|word| TYPES.contains(&word))
-        {
+        // If the first event has no value, the type of the second was read as its value.
+        if types(line).any(|other| other.end >= fields_end && is_event(line, other)) {
             return err_at!(position, "two events are in one line; put each in its own");
         }
-        fields.push((name("error"), Datum::Text(rest.rest().trim().to_string())));
+        let error = rest.rest().trim_matches(is_blank);
+        if &line[kind] == ":invoke" && !error.is_empty() {
+            return err_at!(
+                position,
+                "expected nothing after the value of an invoke; is a line break missing?"
+            );
+        }
+        fields.push((name("error"), Datum::Text(error.to_string())));
         visit(position, Datum::Map(fields))?;
     }
     Ok(skipped)
+}
+
+/// Returns whether `line` may end a log without a line break. Text in another encoding that is
+/// appended to UTF-16 decodes without an error, but has neither line breaks nor ASCII.
+fn may_end_log(line: &str) -> bool {
+    let line = line.trim_end_matches(is_blank);
+    line.is_empty() || find_type(line).is_some() && line.ends_with(|ch: char| ch.is_ascii())
+}
+
+/// Returns whether the type at `kind` belongs to an event, and not to the text of an error: a
+/// function follows it, which is a keyword unless the process is a number.
+fn is_event(line: &str, kind: Range<usize>) -> bool {
+    let has_number = line[..kind.start].trim_end().ends_with(|ch: char| ch.is_ascii_digit());
+    line[kind.end..].trim_start().starts_with(|ch| ch == ':' || has_number)
 }
 
 /// Splits a log at any kind of line break, and removes the escape sequences that colour a terminal.
@@ -94,10 +123,15 @@ fn name(field: &str) -> Datum {
 }
 
 /// Returns the range of the event type in `line`, which follows the process.
-fn find_type(line: &str) -> Option<std::ops::Range<usize>> {
+fn find_type(line: &str) -> Option<Range<usize>> {
+    types(line).next()
+}
+
+/// Returns the range of each word in `line` that is an event type and follows a blank.
+fn types(line: &str) -> impl Iterator<Item = Range<usize>> {
     // Only a colon that starts a word is examined, so that each word is scanned once.
     let colons = line.match_indices(':').map(|(index, _)| index);
-    colons.filter(|index| line[..*index].ends_with(char::is_whitespace)).find_map(|index| {
+    colons.filter(|index| line[..*index].ends_with(char::is_whitespace)).filter_map(|index| {
         let word = line[index..].split_whitespace().next()?;
         TYPES.contains(&word).then(|| index..index + word.len())
     })

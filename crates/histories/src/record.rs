@@ -227,7 +227,7 @@ impl Records {
         text: &str,
         should_continue: &mut dyn FnMut() -> bool,
     ) -> Result<Records, ParseError> {
-        let text = text.trim_end();
+        let trimmed = text.trim_end();
         let mut empty = self.clone();
         let mut go_events = GoEvents::default();
         let should_continue = RefCell::new(should_continue);
@@ -240,14 +240,14 @@ impl Records {
                 () => self.add_event(position, &event),
             }
         };
-        let skipped = if json::detect(text) {
-            json::for_each(text, &poll, &mut add).map(|()| 0)
-        } else if log::detect(text) {
+        let skipped = if json::detect(trimmed) {
+            json::for_each(trimmed, &poll, &mut add).map(|()| 0)
+        } else if log::detect(trimmed) {
             log::for_each(text, &poll, &mut add)
         } else {
-            for_each_edn(text, &poll, &mut add).map(|()| 0)
+            for_each_edn(trimmed, &poll, &mut add).map(|()| 0)
         };
-        self.skipped += skipped.map_err(|error| blame_format(text, error))?;
+        self.skipped += skipped.map_err(|error| blame_format(trimmed, error))?;
         go_events.finish(&mut self)?;
         self.skip_non_clients();
         // Such a `process` is one of the operating system, with several clients in it.

@@ -1,6 +1,7 @@
 //! The readers and the checks, through the public interface.
 
 mod collections;
+mod damaged_logs;
 mod format_inference;
 mod formats;
 mod linearize;
