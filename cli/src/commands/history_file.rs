@@ -7,8 +7,7 @@ use std::path::Path;
 use flate2::read::MultiGzDecoder;
 use splitbrain::counterexample::FileError;
 use splitbrain::internal::LimitReached;
-use splitbrain::internal::input::{Decoded, FileKind, GZIP_MAGIC, Input};
-use splitbrain_histories::first_undecoded_line;
+use splitbrain::internal::input::{FileKind, GZIP_MAGIC, Input};
 
 use crate::arguments::ResourceLimits;
 use crate::files::{input_name, is_stdio, stdin_error};
@@ -41,7 +40,7 @@ pub(super) fn read_history(
     } else {
         File::open(&file).and_then(|file| decode(&file, file.metadata()?.len(), max))
     };
-    match decoded.and_then(with_intact_events) {
+    match decoded {
         Ok(text) => Ok((name, Ok(text))),
         Err(error) if error.kind() == ErrorKind::QuotaExceeded => {
             Ok((name, Err(describe_limit(LimitReached::Memory(max), resources.memory.is_none()))))
@@ -52,17 +51,17 @@ pub(super) fn read_history(
 }
 
 /// Decodes a source of at least `length` bytes, and decompresses it if it is gzipped.
-fn decode(mut source: impl Read, length: u64, memory: u64) -> io::Result<Decoded> {
+fn decode(mut source: impl Read, length: u64, memory: u64) -> io::Result<String> {
     let mut magic = Vec::new();
     source.by_ref().take(GZIP_MAGIC.len() as u64).read_to_end(&mut magic)?;
     let source = magic.as_slice().chain(source);
     if magic != GZIP_MAGIC {
         let input = Input::new(BufReader::new(source), FileKind::History).of_length(length);
-        return input.within(Some(memory)).lossy();
+        return input.within(Some(memory)).text();
     }
 
     let input = Input::new(BufReader::new(MultiGzDecoder::new(source)), FileKind::History);
-    input.within(Some(memory)).lossy().map_err(|error| {
+    input.within(Some(memory)).text().map_err(|error| {
         use ErrorKind::{FileTooLarge, OutOfMemory, QuotaExceeded};
         if matches!(error.kind(), FileTooLarge | OutOfMemory | QuotaExceeded) {
             return error;
@@ -70,13 +69,4 @@ fn decode(mut source: impl Read, length: u64, memory: u64) -> io::Result<Decoded
         let message = format!("it is an incomplete gzip file ({error}); copy it again");
         io::Error::new(ErrorKind::InvalidData, message)
     })
-}
-
-/// Returns the text, unless an event has lost a byte: different values could then be equal. Other
-/// lines of a log may, because Java on Windows writes them in a legacy encoding.
-fn with_intact_events(decoded: Decoded) -> io::Result<String> {
-    match decoded.invalid_line.and_then(|_| first_undecoded_line(&decoded.text)) {
-        Some(line) => Err(decoded.error_at(line)),
-        None => Ok(decoded.text),
-    }
 }

@@ -64,8 +64,8 @@ fn running_out_of_memory_is_inconclusive_and_does_not_blame_the_file() {
         let check = |file, code| {
             limited(&format!("check-log raft_textbook --no-save {source} {file}"), code)
         };
-        // Its only line is beyond the limit on a record.
-        pin(&check("huge", 2));
+        // Its only line is beyond the limit on a record. Standard input is first read whole.
+        pin(&check("huge", if source.is_empty() { 2 } else { 3 }));
         // Either an allocation fails, or the memory limit is reached first.
         let log = check("log", 3);
         assert!(log.contains("out of memory") || log.contains("--memory"), "{log}");

@@ -68,11 +68,6 @@ const POLL_INTERVAL: usize = 64;
 /// Fails if the caller has asked to stop.
 type Poll<'a> = &'a dyn Fn() -> Result<(), ParseError>;
 
-/// Returns the first line with U+FFFD, which a decoder puts in place of invalid bytes.
-pub fn first_undecoded_line(text: &str) -> Option<usize> {
-    text.lines().position(|line| line.contains(char::REPLACEMENT_CHARACTER)).map(|index| index + 1)
-}
-
 /// Parses one value in EDN.
 pub fn value(text: &str) -> Result<Datum, ParseError> {
     let mut reader = edn::Reader::new(text, &|| Ok(()));

@@ -78,7 +78,8 @@ fn the_stage_says_what_the_protocol_waits_for() {
     browser.act_on("n2", "Crash");
     browser.wait_for("story", "failure detector");
     browser.click("master: Suspect(n2)");
-    browser.wait_until("at > 2 && !document.querySelector('.advice')");
+    browser
+        .wait_until("at > 2 && !$('story').innerText.includes('waits for its failure detector')");
     browser.eval("seek(at + 100)");
     browser.wait_for("story", "waits for a request");
     assert_eq!(browser.eval("document.querySelectorAll('.flight.held').length"), 0);

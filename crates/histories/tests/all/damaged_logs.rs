@@ -1,8 +1,8 @@
 //! A log whose events cannot all be read is refused: the rest of it may hold although it does not.
 
+use splitbrain_histories::MAX_DEPTH;
 use splitbrain_histories::objects::Options;
 use splitbrain_histories::record::Records;
-use splitbrain_histories::{MAX_DEPTH, first_undecoded_line};
 
 use super::{checked, verdict};
 
@@ -18,14 +18,6 @@ fn assert_refused(text: &str, line: usize, cause: &str) {
 
 fn utf_16(text: &str) -> Vec<u8> {
     text.encode_utf16().flat_map(u16::to_le_bytes).collect()
-}
-
-#[test]
-fn invalid_bytes_count_in_a_line_without_an_event() {
-    for appended in [utf_16(&format!("\u{feff}{STALE_READ}")), b"\x1F\x8B\x08\n".to_vec()] {
-        let bytes = [WRITE.as_bytes(), &appended].concat();
-        assert_eq!(first_undecoded_line(&String::from_utf8_lossy(&bytes)), Some(3));
-    }
 }
 
 #[test]
