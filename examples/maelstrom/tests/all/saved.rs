@@ -25,7 +25,7 @@ fn a_counterexample_fails_with_its_node_and_passes_with_a_correct_one() {
     assert_holds(&replay(&file, &node(&["broadcast"]), &mut NoObserver).unwrap());
     let player = play(&file, &wrong).unwrap();
     let timeline = player.timeline(&player.look("").recorded.join("."));
-    assert_eq!(timeline["violations"][0][1], "broadcast");
+    assert_eq!(timeline["violations"][0]["name"], "broadcast");
     assert!(timeline["rows"].as_array().unwrap().iter().any(|row| row["kind"] == "event"));
 
     let saved: Value = serde_json::from_str(&fs::read_to_string(&file).unwrap()).unwrap();
