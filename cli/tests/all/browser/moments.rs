@@ -84,13 +84,6 @@ fn the_stage_says_what_the_protocol_waits_for() {
     browser.wait_for("story", "waits for a request");
     assert_eq!(browser.eval("document.querySelectorAll('.flight.held').length"), 0);
 
-    browser.open_stage(&format!("{}?model=byzantine_broadcast", server.1));
-    browser.click("Run");
-    browser.wait_for("story", "Byzantine");
-    browser.open_menu("#story [data-actor]");
-    browser.click("Send ");
-    browser.wait_until("at > 0 && view.byzantine.includes(view.steps[0].from)");
-
     browser.open_stage(&format!("{}?model=raft_textbook", server.1));
     browser.click("Run");
     browser.wait_for("story", "no heartbeat timer");
@@ -106,6 +99,21 @@ fn the_stage_says_what_the_protocol_waits_for() {
     browser.act_on("alice", "Resume");
     browser.act_on("alice", "Write");
     browser.wait_for("story", "alice sees that the lease has ended, and sends nothing");
+    browser.assert_no_errors();
+}
+
+#[cfg(feature = "databases")]
+#[test]
+#[ignore = "needs Chromium; `.ci/programs features` runs it"]
+fn the_reader_sends_the_messages_of_a_byzantine_node() {
+    let mut browser = Browser::start();
+    let server = Server::start("byzantine_broadcast");
+    browser.open_stage(&server.1);
+    browser.click("Run");
+    browser.wait_for("story", "Byzantine");
+    browser.open_menu("#story [data-actor]");
+    browser.click("Send ");
+    browser.wait_until("at > 0 && view.byzantine.includes(view.steps[0].from)");
     browser.assert_no_errors();
 }
 

@@ -13,7 +13,7 @@ const SUBJECTS: [&str; 6] = [
     "lock --bug never-expires",
     "chain --bug craq-dirty-read",
     "crdt --bug lww-tie",
-    "byzantine_broadcast",
+    "two_phase_commit",
     "counterexamples/paxos-ignore-accepted.json",
 ];
 const KEYS: [&str; 17] = [
