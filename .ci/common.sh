@@ -144,7 +144,8 @@ run_stages() { # stages...
         printf '\n== %s %s (after %s s)\n' "$script" "$stage" "$SECONDS"
         start=$SECONDS
         result=passed
-        bash "$script" "$stage" || result=FAILED
+        bash "$script" "$stage" 2>&1 | tee "$scratch/$stage.log" || result=FAILED
+        [ $result = passed ] || sed -n '/^---- .* stdout ----$/,/^test result:/p' "$scratch/$stage.log" >> "$scratch/failures"
         printf '%s %5d s  %s %s\n' "$result" $((SECONDS - start)) "$script" "$stage" | tee -a "$scratch/results"
     done
 }
@@ -170,6 +171,11 @@ main() { # --list, or stages...
         1) "stage_$1"; return ;;
         *) run_stages "$@" ;;
     esac
+    # A reader may get only the end of this long log.
+    if [ -s "$scratch/failures" ]; then
+        printf '\n== the tests that have failed\n'
+        cat "$scratch/failures"
+    fi
     printf '\n== results (after %s s)\n' "$SECONDS"
     cat "$scratch/results"
     [ "$(grep -c ^passed "$scratch/results")" -eq ${#stages[@]} ]
