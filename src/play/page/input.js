@@ -61,9 +61,19 @@ function dismiss() {
 
 // --- Commands ---
 
-function show(changes) {
-  Object.assign(page.shown, changes);
-  return moves().refresh();
+// Another view needs other data. The page takes no input until that has come, and keeps the old view
+// if it never does.
+async function show(changes) {
+  const { shown } = page,
+    before = { ...shown },
+    [wasStage, wasTimeline] = [isStage(), isTimeline()];
+  Object.assign(shown, changes);
+  page.isPainted = wasStage === isStage() && wasTimeline === isTimeline();
+  await moves().refresh();
+  if (page.isPainted || page.shown !== shown) return;
+
+  Object.assign(shown, before);
+  paint();
 }
 
 function expand(id) {
