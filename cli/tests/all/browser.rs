@@ -1,4 +1,6 @@
 //! Tests the `play` page in a browser. They fail without Chromium, whose path `CHROMIUM` may give.
+//!
+//! The page's time passes only while a test waits for something (`time.js`), so a failure repeats.
 
 mod addresses;
 mod chromium;
@@ -18,7 +20,7 @@ use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::sync::{Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 use test_support::deadline::TimedReader;
@@ -27,8 +29,8 @@ use self::chromium::Chromium;
 use super::parse_json;
 
 const SPLITBRAIN: &str = env!("CARGO_BIN_EXE_splitbrain");
-/// How long a test waits for the page.
-const TIMEOUT_SECONDS: u32 = 30;
+/// How long a test waits for the page. It leaves room for a busy machine.
+const TIMEOUT_SECONDS: u32 = 120;
 
 const FILE: &str = "counterexamples/raft-forgot-vote.json";
 const IS_VIOLATED: &str = "violations[0]?.name === 'election-safety'";
@@ -54,12 +56,14 @@ trait Driver {
 
 /// Returns the first result of `attempt`, unless there is none in time.
 fn poll<T>(mut attempt: impl FnMut() -> Option<T>) -> Option<T> {
-    (0..TIMEOUT_SECONDS * 50).find_map(|_| {
-        attempt().or_else(|| {
-            std::thread::sleep(Duration::from_millis(20));
-            None
-        })
-    })
+    let start = Instant::now();
+    while start.elapsed().as_secs() < TIMEOUT_SECONDS.into() {
+        if let Some(result) = attempt() {
+            return Some(result);
+        }
+        std::thread::sleep(Duration::from_millis(20));
+    }
+    None
 }
 
 /// Returns an expression for the visible and enabled button whose name starts with `name`.
@@ -79,6 +83,11 @@ struct Browser {
 
 impl Browser {
     fn start() -> Browser {
+        Browser::with(|dir| Box::new(Chromium::start(dir).with_controlled_time()))
+    }
+
+    /// Only such a page gets the progress of a search.
+    fn in_real_time() -> Browser {
         Browser::with(|dir| Box::new(Chromium::start(dir)))
     }
 
@@ -90,8 +99,14 @@ impl Browser {
         browser
     }
 
-    /// Evaluates an expression on the page. It can use what the page's modules export.
+    /// Evaluates an expression on the page, and answers the page's requests. It can use what the
+    /// page's modules export.
     fn eval(&mut self, expression: &str) -> Value {
+        self.peek(&format!("(window.time?.during ?? (it => it))({expression})"))
+    }
+
+    /// Like `eval`, but the requests remain unanswered.
+    fn peek(&mut self, expression: &str) -> Value {
         self.driver.evaluate(expression).unwrap_or_else(|error| panic!("{expression}: {error}"))
     }
 
@@ -103,8 +118,10 @@ impl Browser {
     /// Waits until a condition holds and the page has been drawn.
     fn wait_until(&mut self, condition: &str) {
         let expose = include_str!("browser/expose.js").trim_end().trim_end_matches(';');
-        let expression = format!("{expose}.then(() => !isBusy() && !!({condition}))");
-        // The condition may fail while the page loads.
+        // The condition may fail while the page loads, or before its time has come.
+        let holds = format!("() => {{ try {{ return !isBusy() && !!({condition}) }} catch {{}} }}");
+        let expression =
+            format!("{expose}.then(() => (window.time?.until ?? (it => it()))({holds}))");
         if poll(|| self.driver.evaluate(&expression).ok().filter(|it| *it == true)).is_none() {
             let page = self.eval("location.href + '\\n' + document.body?.innerText");
             let (page, errors) = (page.as_str().unwrap_or_default(), self.driver.errors());
@@ -146,6 +163,7 @@ impl Browser {
 
     fn resize(&mut self, width: u32, height: u32) {
         self.driver.resize(width, height);
+        self.peek("window.time?.draw()");
     }
 
     fn press(&mut self, key: &str) {
@@ -192,7 +210,7 @@ impl Browser {
         let list = format!("document.querySelector('select[name={list}], select#{list}')");
         self.wait_until(&list);
         self.eval(&format!(
-            "{list}.value = '{value}'; {list}.dispatchEvent(new Event('change', {{ bubbles: true }}))"
+            "Object.assign({list}, {{ value: '{value}' }}).dispatchEvent(new Event('change', {{ bubbles: true }}))"
         ));
         self.wait_until("true");
     }

@@ -85,10 +85,41 @@ fn the_bug_can_be_turned_off_by_a_button_or_at_the_end_of_the_address() {
 
 #[test]
 #[ignore = "needs Chromium; `.ci/run thorough` runs it"]
+fn a_view_is_not_used_before_it_is_drawn() {
+    let mut browser = Browser::start();
+    let server = Server::start("raft");
+    browser.open_stage(&server.1);
+    let address = browser.address();
+
+    // The note makes room, and a key comes, while the diagram is still on its way.
+    let switch = |browser: &mut Browser| {
+        browser.click("Copy link");
+        browser.wait_for("note", "link");
+        browser.eval("time.draw()");
+        browser.press("s");
+        browser.peek("time.draw()");
+        browser.press("e");
+    };
+    switch(&mut browser);
+    browser.wait_until("scene && !isStage()");
+
+    // A view that never comes leaves the old one in use.
+    browser.open_stage(&server.1);
+    drop(server);
+    switch(&mut browser);
+    browser.wait_for("note", "does not respond");
+    browser.eval("time.draw()");
+    assert_eq!((browser.eval("isPainted && isStage()"), browser.address()), (json!(true), address));
+    browser.assert_no_errors();
+}
+
+#[test]
+#[ignore = "needs Chromium; `.ci/run thorough` runs it"]
 fn the_address_follows_a_run_within_the_limits_of_safari() {
     // Safari allows 100 changes in 30 s.
-    const COUNT: &str = "{ window.changes = []; const replace = history.replaceState.bind(history);
-      history.replaceState = (...all) => { changes.push(performance.now()); replace(...all); } }";
+    const COUNT: &str = "(replace => { window.changes = [];
+      history.replaceState = (...all) => { changes.push(performance.now()); replace(...all); };
+    })(history.replaceState.bind(history))";
     const IN_ADDRESS: &str =
         "JSON.parse(decodeURIComponent(location.hash.slice(5).split('&')[0])).at";
     let mut browser = Browser::start();
@@ -104,7 +135,10 @@ fn the_address_follows_a_run_within_the_limits_of_safari() {
     let copied = browser.eval("copied");
 
     browser.click("Pause run");
-    (0..240).for_each(|press| browser.press(if press % 3 == 0 { "Backspace" } else { " " }));
+    for press in 0..160 {
+        browser.press(if press % 3 == 0 { "Backspace" } else { " " });
+        browser.eval("time.pass(200)");
+    }
     browser.address();
     assert_eq!(browser.eval(IN_ADDRESS), browser.eval("at"));
     let most = "Math.max(...changes.map(first => changes.filter(it => it >= first && it < first + 30000).length))";

@@ -39,17 +39,20 @@ fn executable() -> String {
 }
 
 impl Chromium {
-    /// Starts a browser that keeps its profile and its downloads in `dir`.
+    /// Starts a browser that keeps all its files in `dir`.
     pub(super) fn start(dir: &Path) -> Chromium {
         // It reads from file 3 and writes to file 4.
         let script = r#"exec "$0" "$@" 3<&0 4>&1 </dev/null >/dev/null 2>&1"#;
         let mut process = Command::new("sh")
             .args(["-c", script, &executable(), "--headless", "--remote-debugging-pipe"])
             .args(["--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--no-first-run"])
+            // Transitions would run in real time.
+            .arg("--force-prefers-reduced-motion")
             // Keep it from contacting other hosts.
             .args(["--disable-background-networking", "--disable-component-update"])
             .arg("--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1")
             .arg(format!("--user-data-dir={}", dir.join("profile").display()))
+            .env("TMPDIR", dir)
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .spawn()
@@ -70,6 +73,13 @@ impl Chromium {
         }
         browser.call("Page.setInterceptFileChooserDialog", json!({ "enabled": true }));
         browser
+    }
+
+    /// Lets the test control the time of each page. Nothing then moves by itself.
+    pub(super) fn with_controlled_time(mut self) -> Chromium {
+        let script = json!({ "source": include_str!("time.js") });
+        self.call("Page.addScriptToEvaluateOnNewDocument", script);
+        self
     }
 
     pub(super) fn offline(mut self) -> Chromium {

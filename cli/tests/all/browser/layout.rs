@@ -134,7 +134,6 @@ fn large_trace_has_no_overflow_or_low_contrast() {
     browser.eval(THIRTY_STEPS);
     for (width, height) in [(1366, 768), (1920, 1080)] {
         browser.resize(width, height);
-        browser.eval("new Promise(go => requestAnimationFrame(() => setTimeout(go)))");
         assert_eq!(browser.eval(OVERFLOW), json!([]), "{width} × {height}");
         assert_eq!(browser.eval(HIDDEN), json!([]), "{width} × {height}");
     }

@@ -18,7 +18,6 @@ impl Browser {
     fn assert_fits(&mut self) {
         for width in [390, 700, 1366] {
             self.resize(width, 768);
-            self.eval("new Promise(go => requestAnimationFrame(() => setTimeout(go)))");
             let fits = "[document.documentElement.scrollWidth <= innerWidth,
               $('past').scrollWidth <= $('past').clientWidth, $('past').clientWidth > .7 * innerWidth]";
             assert_eq!(self.eval(fits), json!([true, true, true]), "{width}");

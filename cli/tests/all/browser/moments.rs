@@ -217,11 +217,11 @@ fn the_controls_of_the_stage_forgive() {
     browser.click("Properties");
     browser.wait_until("isRunning && !popup");
 
-    // The press opens the menu of a message, which is elsewhere at the release.
-    browser.select("speed", ".25");
+    // The press opens the menu of a message, which would be elsewhere at the release.
+    browser.eval("addEventListener('pointerup', () => (window.atRelease = popup?.flight))");
     let centre = browser.centre_of("document.querySelector('.flight.moving:not(.bare)')");
-    browser.driver.click_at(centre, 1, Duration::from_millis(300));
-    browser.wait_until("popup?.flight");
+    browser.driver.click_at(centre, 1, Duration::ZERO);
+    browser.wait_until("atRelease && popup.flight === atRelease");
 
     browser.open_stage(&format!("{}?model=crdt", server.1));
     browser.wait_until("document.querySelector('.actor .role').innerText === 'value 0'");

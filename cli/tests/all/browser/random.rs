@@ -1,4 +1,6 @@
 //! Random clicks and keys. No script fails, and the page always equals a fresh load of its address.
+//!
+//! The seed also decides how much time passes between two actions, and which answers are still missing.
 
 use std::time::Duration;
 
@@ -48,7 +50,7 @@ const BOTH: &str = "(async () => {
   const frame = Object.assign(document.createElement('iframe'), { src: location.href });
   frame.style = 'position: fixed; inset: 0; width: 100vw; height: 100vh; border: 0';
   await new Promise(done => { frame.onload = done; document.documentElement.append(frame); });
-  while (frame.contentDocument.body.ariaBusy !== 'false') await new Promise(done => setTimeout(done, 10));
+  while (frame.contentDocument.body.ariaBusy !== 'false') await new Promise(requestAnimationFrame);
   const both = [shown(document), shown(frame.contentDocument), frame.contentDocument.getElementById('message').textContent];
   frame.remove();
   return both;
@@ -60,10 +62,10 @@ impl Browser {
         match random.below(20) {
             0..12 => {
                 let targets: Vec<[f64; 2]> =
-                    serde_json::from_value(self.eval(TARGETS)).expect("points");
+                    serde_json::from_value(self.peek(TARGETS)).expect("points");
                 let (target, clicks) = (random.pick(&targets), random.pick(&[1, 1, 2]));
                 let name =
-                    self.eval(&format!("document.elementFromPoint(...{target:?}).textContent"));
+                    self.peek(&format!("document.elementFromPoint(...{target:?}).textContent"));
                 self.driver.click_at(target, clicks, Duration::ZERO);
                 format!("{clicks} × {:.40}", name.to_string())
             }
@@ -74,7 +76,7 @@ impl Browser {
             }
             18 => {
                 let number = random.below(1_000);
-                let chosen = self.eval(&format!(
+                let chosen = self.peek(&format!(
                     "(all => {{ const it = all[{number} % all.length]; if (!it) return;
                        it.selected = true;
                        it.parentElement.dispatchEvent(new Event('change', {{ bubbles: true }})); return it.value; }})
@@ -83,12 +85,24 @@ impl Browser {
                 format!("choose {chosen}")
             }
             _ => {
-                self.eval(
+                self.peek(
                     "navigation.canGoBack && navigation.back().finished.then(() => {}, () => {})",
                 );
                 "the browser's Back".to_string()
             }
         }
+    }
+
+    /// Lets the page go on a little, or not at all. Returns how.
+    fn wait_at_random(&mut self, random: &mut Rng) -> String {
+        let wait = match random.below(6) {
+            0 => "time.draw()".to_string(),
+            1 => "time.answerOne()".to_string(),
+            2 => "time.answerOne().then(time.answerOne)".to_string(),
+            _ => format!("time.pass({})", random.pick(&[0, 50, 500, 3_000])),
+        };
+        self.peek(&format!("{wait}.then(time.draw)"));
+        wait
     }
 
     /// Ends all that is in no address: menus, searches, notes, the playback and the pointer's preview.
@@ -100,7 +114,7 @@ impl Browser {
         );
         self.eval("document.activeElement.blur()");
         self.driver.click_at([2.0, 2.0], 1, Duration::ZERO);
-        self.eval("new Promise(go => requestAnimationFrame(() => requestAnimationFrame(go)))");
+        self.eval("time.draw()");
         self.address();
     }
 }
@@ -117,9 +131,7 @@ fn the_page_equals_a_fresh_load_of_its_address_after_random_input() {
         for _ in 0..rounds {
             for _ in 0..1 + random.below(8) {
                 actions.push(browser.act_at_random(random));
-                if random.below(3) > 0 {
-                    browser.wait_until("true");
-                }
+                actions.push(browser.wait_at_random(random));
             }
 
             browser.stand_still();

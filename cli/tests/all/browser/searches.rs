@@ -12,7 +12,7 @@ const LARGE: &str = "raft --scenario deep --nodes 5";
 #[test]
 #[ignore = "needs Chromium; `.ci/run thorough` runs it"]
 fn there_is_one_search_and_it_can_always_be_cancelled() {
-    let mut browser = Browser::start();
+    let mut browser = Browser::in_real_time();
     let server = Server::start(LARGE);
     browser.open(&server.1);
 

@@ -28,7 +28,6 @@ impl Browser {
     pub(super) fn assert_stage_fits(&mut self) {
         for width in [390, 1366] {
             self.resize(width, 768);
-            self.eval("new Promise(go => setTimeout(go, 700))");
             assert_eq!(self.eval(FLAWS), json!([]), "{width}");
         }
     }
