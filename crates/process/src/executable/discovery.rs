@@ -320,7 +320,7 @@ impl Discovery {
     fn add_python_packages(&mut self, prefix: &Path) {
         self.editable.extend(editable_sources(prefix));
         self.editable.extend(editable_sources(&prefix.join("local")));
-        if let Ok(settings) = fs::read_to_string(prefix.join("pyvenv.cfg")) {
+        if let Some(settings) = read_script(&prefix.join("pyvenv.cfg")) {
             let homes = settings.lines().filter_map(|line| line.strip_prefix("home = "));
             homes.for_each(|home| self.add_installation(Path::new(home)));
         } else if let Some(base) = std::env::home_dir().map(|home| home.join(".local"))
