@@ -100,7 +100,7 @@ pub(super) fn other_version(found: u64) -> String {
 /// Returns the message of a JSON error without its position.
 pub fn what_is_wrong(error: &serde_json::Error) -> String {
     if is_too_deep(error) {
-        return format!("values are nested more than {MAX_DEPTH} deep");
+        return format!("it reaches the limit of {MAX_DEPTH} levels of nesting");
     }
     let message = error.to_string();
     let message = shortened(message.split(" at line ").next().unwrap_or_default());

@@ -88,8 +88,19 @@ fn a_refusal_names_its_cause() {
     let deep = "[".repeat(100_000);
     let closed = format!("{deep}{}", "]".repeat(deep.len()));
     let campaign = format!(r#"{{"format":"splitbrain-campaign","version":2,"campaign":{closed}}}"#);
+    // The middle part has an even number of bytes, so that all of it decodes.
+    let mixed = |[first, middle, last]: [&str; 3]| {
+        let blank = " ".repeat(middle.len() % 2);
+        [utf_16(&format!("\u{feff}{first}")), format!("{blank}{middle}").into(), utf_16(last)]
+            .concat()
+    };
+    let events = ["- 0 :invoke :read nil\n", "- 0 :ok :read 2\n", "INFO - 1 :invoke :read nil\n"];
+    let composed = ["n0", "n1", "n2"].map(|it| format!("{it}  | {}", START.replace("n0", it)));
     let cases: Vec<(&str, &str, Vec<u8>)> = vec![
         ("two encodings", "linearize", edn([b"\xE9", b"\xC3\xA9", b"\xE9"])),
+        ("UTF-8 within events in UTF-16", "linearize", mixed(events)),
+        ("UTF-8 within JSON in UTF-16", "linearize", mixed(OPERATIONS)),
+        ("UTF-8 within a log in UTF-16", CHECK_LOG, mixed(composed.each_ref().map(String::as_str))),
         ("Shift JIS", "linearize", edn([b"a", b"\x95\x5C", b"\x95\x5C"])),
         ("Latin-1 in an event of a log", "linearize", b"a\n0 :invoke :write \"\xE9\"".into()),
         ("Latin-1 in transactions", "check-isolation", edn([b"a", b"\xE9", b"a"])),

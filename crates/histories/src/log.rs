@@ -4,7 +4,7 @@
 use std::borrow::Cow;
 use std::ops::Range;
 
-use splitbrain_text::{NUL_ADVICE, is_blank, without_colours};
+use splitbrain_text::{MIXED_ADVICE, NUL_ADVICE, hides, is_blank, without_colours};
 
 use super::datum::Datum;
 use super::edn::Reader;
@@ -39,15 +39,18 @@ pub(super) fn for_each(
         if line.contains('\0') {
             return Err(ParseError::at(start, NUL_ADVICE));
         }
-        if lines.peek().is_none() && !text.ends_with(['\n', '\r']) && !may_end_log(line) {
-            return err_at!(
-                start,
-                "the last line has no line break, and may be cut off or in another encoding; \
-                 use UTF-8 for the whole file, and end the line if it is complete"
-            );
+        if hides(line, |text| find_type(&without_colours(text)).is_some()) {
+            return Err(ParseError::at(start, MIXED_ADVICE));
         }
         let Some(kind) = find_type(line) else {
-            skipped += usize::from(!line.chars().all(is_blank));
+            let has_text = !line.chars().all(is_blank);
+            if has_text && lines.peek().is_none() && !text.ends_with(['\n', '\r']) {
+                return err_at!(
+                    start,
+                    "the last line has no line break, and may be cut off; end it if it is complete"
+                );
+            }
+            skipped += usize::from(has_text);
             continue;
         };
         let before = line[..kind.start].trim_end();
@@ -97,13 +100,6 @@ pub(super) fn for_each(
         visit(position, Datum::Map(fields))?;
     }
     Ok(skipped)
-}
-
-/// Returns whether `line` may end a log without a line break. Text in another encoding that is
-/// appended to UTF-16 decodes without an error, but has neither line breaks nor ASCII.
-fn may_end_log(line: &str) -> bool {
-    let line = line.trim_end_matches(is_blank);
-    line.is_empty() || find_type(line).is_some() && line.ends_with(|ch: char| ch.is_ascii())
 }
 
 /// Returns whether the type at `kind` belongs to an event, and not to the text of an error: a

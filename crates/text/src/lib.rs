@@ -64,6 +64,26 @@ pub fn tail(text: &str, bytes: usize) -> &str {
 pub const NUL_ADVICE: &str =
     "it has a NUL character; if its encoding is UTF-16 without a byte order mark, save it as UTF-8";
 
+/// The explanation for a line that [`hides`] a record.
+pub const MIXED_ADVICE: &str =
+    "a part of it is in another encoding than the rest; use UTF-8 for the whole file";
+
+/// Returns whether `line` has a record that was appended to UTF-16 in another encoding. That decodes
+/// without an error, to characters beyond ASCII, and a reader must not skip them.
+pub fn hides(line: &str, has_record: impl Fn(&str) -> bool) -> bool {
+    let misread = |bytes: fn(u16) -> [u8; 2]| {
+        let units = line.encode_utf16().filter(|unit| *unit > 0x7F);
+        String::from_iter(units.flat_map(bytes).filter(|byte| *byte != 0).map(char::from))
+    };
+    !line.is_ascii()
+        && [u16::to_le_bytes, u16::to_be_bytes].map(misread).iter().any(|it| has_record(it))
+}
+
+/// Returns whether `line` [`hides`] a field of a JSON object.
+pub fn hides_json(line: &str) -> bool {
+    hides(line, |text| text.contains("{\"") && text.contains("\":"))
+}
+
 /// Explains a syntax error of JSON, if it has a common cause. `line` and `column` are as
 /// `serde_json` reports them: from 1, and in bytes.
 pub fn json_advice(text: &str, line: usize, column: usize) -> Option<&'static str> {
@@ -72,6 +92,8 @@ pub fn json_advice(text: &str, line: usize, column: usize) -> Option<&'static st
     let starts = |words: &[&str]| words.iter().any(|word| rest.starts_with(word));
     if starts(&["\0"]) {
         Some(NUL_ADVICE)
+    } else if hides_json(line) {
+        Some(MIXED_ADVICE)
     } else if starts(&["//", "/*", "#"]) {
         Some("JSON has no comments; remove this one")
     } else if starts(&["NaN", "Infinity"]) {

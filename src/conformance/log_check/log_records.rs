@@ -2,7 +2,7 @@
 
 use serde_json::Value as Json;
 use serde_json::value::RawValue;
-use splitbrain_text::{date, is_blank, json_advice, without_colours};
+use splitbrain_text::{date, hides_json, is_blank, json_advice, without_colours};
 
 /// Nanoseconds in a second.
 const NANOS: i128 = 1_000_000_000;
@@ -97,6 +97,7 @@ fn without_prefix(line: &str) -> (&str, Option<LogTime>) {
         ref others => others,
     };
     match after_source {
+        _ if hides_json(&prefix) => (line, None),
         [] => (rest, None),
         [time] => date(time).map_or((line, None), |time| (rest, Some(LogTime::Known(time)))),
         _ => (line, None),

@@ -34,7 +34,9 @@ fn another_encoding_after_utf_16_is_refused() {
         let units = bytes.chunks(2).map(|pair| u16::from_le_bytes([pair[0], pair[1]]));
         let appended = String::from_utf16(&Vec::from_iter(units)).expect("it has no surrogate");
         for last in ["", "2 :invoke :read nil", "2 :info :write \"a\""] {
-            assert_refused(&format!("{WRITE}{last}{appended}"), 3, "encoding");
+            for later in ["", "\n", "INFO jepsen.util - 2 :invoke :read nil\n"] {
+                assert_refused(&format!("{WRITE}{last}{appended}{later}"), 3, "encoding");
+            }
         }
     }
 }
@@ -72,6 +74,7 @@ fn intact_logs_are_accepted() {
     for rest in [
         "Everything looks good! ヽ(‘ー`)ノ\n",
         "done\r",
+        "情報: 2 :invoke :write 2\n完了しました。上\n2 :info :write 2 時間切れ",
         "done\n \x1b[0m",
         "2 :invoke :write \"東\"",
         "2 :invoke :write \"1 :ok :read 2\"\n",
