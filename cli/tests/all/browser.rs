@@ -20,7 +20,7 @@ use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::sync::{Mutex, MutexGuard, PoisonError};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use serde_json::{Value, json};
 use test_support::deadline::TimedReader;
@@ -29,8 +29,8 @@ use self::chromium::Chromium;
 use super::parse_json;
 
 const SPLITBRAIN: &str = env!("CARGO_BIN_EXE_splitbrain");
-/// How long a test waits for the page. It leaves room for a busy machine.
-const TIMEOUT_SECONDS: u32 = 120;
+/// How long a test waits for the page.
+const TIMEOUT_SECONDS: u32 = 30;
 
 const FILE: &str = "counterexamples/raft-forgot-vote.json";
 const IS_VIOLATED: &str = "violations[0]?.name === 'election-safety'";
@@ -56,14 +56,12 @@ trait Driver {
 
 /// Returns the first result of `attempt`, unless there is none in time.
 fn poll<T>(mut attempt: impl FnMut() -> Option<T>) -> Option<T> {
-    let start = Instant::now();
-    while start.elapsed().as_secs() < TIMEOUT_SECONDS.into() {
-        if let Some(result) = attempt() {
-            return Some(result);
-        }
-        std::thread::sleep(Duration::from_millis(20));
-    }
-    None
+    (0..TIMEOUT_SECONDS * 50).find_map(|_| {
+        attempt().or_else(|| {
+            std::thread::sleep(Duration::from_millis(20));
+            None
+        })
+    })
 }
 
 /// Returns an expression for the visible and enabled button whose name starts with `name`.
