@@ -95,7 +95,8 @@ fn a_refusal_names_its_cause() {
             .concat()
     };
     let events = ["- 0 :invoke :read nil\n", "- 0 :ok :read 2\n", "INFO - 1 :invoke :read nil\n"];
-    let composed = ["n0", "n1", "n2"].map(|it| format!("{it}  | {}", START.replace("n0", it)));
+    let spaced = START.replace('{', "{ ");
+    let composed = ["n0", "n1", "n2"].map(|it| format!("{it}  | {}", spaced.replace("n0", it)));
     let cases: Vec<(&str, &str, Vec<u8>)> = vec![
         ("two encodings", "linearize", edn([b"\xE9", b"\xC3\xA9", b"\xE9"])),
         ("UTF-8 within events in UTF-16", "linearize", mixed(events)),

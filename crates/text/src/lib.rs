@@ -81,7 +81,7 @@ pub fn hides(line: &str, has_record: impl Fn(&str) -> bool) -> bool {
 
 /// Returns whether `line` [`hides`] a field of a JSON object.
 pub fn hides_json(line: &str) -> bool {
-    hides(line, |text| text.contains("{\"") && text.contains("\":"))
+    hides(line, |text| text.contains('{') && text.contains("\":"))
 }
 
 /// Explains a syntax error of JSON, if it has a common cause. `line` and `column` are as
