@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""Checks that .ci/saved/facts.jsonl has every stored counterexample, and replays those of bundled models.
+"""Checks that tests/saved/facts.jsonl has every stored counterexample, and replays those of bundled models.
 
     .ci/replay_saved.py PROGRAM VERSION...
 
-.ci/saved/README.md describes the facts.
+tests/saved/README.md describes the facts.
 """
 
 import json
@@ -21,9 +21,9 @@ def git(*arguments: str, stdin: str = "") -> str:
 
 
 def stored_files(versions: list[str]) -> list[str]:
-    """Returns the counterexamples of the versions as `VERSION:PATH`, and those of .ci/saved as paths."""
+    """Returns the counterexamples of the versions as `VERSION:PATH`, and those of tests/saved as paths."""
     released = git("grep", "-l", FORMAT, *versions, "--", "*.json", ":!.ci")
-    return (released + git("grep", "-l", "--untracked", FORMAT, "--", ".ci/saved/*.json")).splitlines()
+    return (released + git("grep", "-l", "--untracked", FORMAT, "--", "tests/saved/*.json")).splitlines()
 
 
 def identities(files: list[str]) -> dict[str, str]:
@@ -47,7 +47,7 @@ def replay(program: str, facts: dict[str, Any]) -> str | None:
 
 
 def main(program: str, versions: list[str]) -> int:
-    recorded = [json.loads(line) for line in Path(".ci/saved/facts.jsonl").read_text().splitlines()]
+    recorded = [json.loads(line) for line in Path("tests/saved/facts.jsonl").read_text().splitlines()]
     known = set(identities([facts["file"] for facts in recorded]).values())
     stored = identities(stored_files(versions))
     problems = [f"facts.jsonl lacks {file}" for file, identity in stored.items() if identity not in known]

@@ -5,7 +5,7 @@
 
 // The pages are Markdown files in `docs`, and define their links at the end, relative to the
 // repository. The first definition of a link wins, so `links!` comes before each page and replaces
-// them. `tests/all/manual` checks that it is complete, and runs the pages' code.
+// them. `tests/quick/manual` checks that it is complete, and runs the pages' code.
 
 /// The folder `docs`, as docs.rs serves it from the package.
 #[cfg(docsrs)]

@@ -59,13 +59,13 @@ const GOLDENS: &[Golden] = &[
     Golden {
         name: "examples",
         files: "models/examples/*.txt",
-        commands: &["cargo build --examples", "cargo test --test all examples::model_examples"],
+        commands: &["cargo build --examples", "cargo test --test quick examples::model_examples"],
     },
     Golden {
         name: "printed",
         files: "cli/tests/goldens/, benches/tests/goldens/",
         commands: &[
-            "cargo test --test all -- golden what_it_assumes --skip examples::",
+            "cargo test --test all --test quick -- golden what_it_assumes --skip examples::",
             "cargo test -p splitbrain-workshop --test bench golden",
         ],
     },
@@ -75,7 +75,7 @@ const GOLDENS: &[Golden] = &[
         commands: &[
             "cargo test --features thorough",
             "cargo test --features thorough --test thorough -- --ignored",
-            "cargo test --test all -- --ignored --skip a_million_operations \
+            "cargo test --test all --test quick -- --ignored --skip a_million_operations \
              --skip save_the_counterexample --skip find_and_save",
             "cargo test -p splitbrain-async -p splitbrain-process",
             "cargo test -p splitbrain-hosts -p splitbrain-workshop",

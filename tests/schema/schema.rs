@@ -59,7 +59,7 @@ fn every_counterexample_matches_the_schema() {
 fn files_of_version_1_match_their_schema() {
     let schema = include_str!("../../docs/counterexample-1.schema.json");
     let schema = jsonschema::validator_for(&serde_json::from_str(schema).unwrap()).unwrap();
-    let old = files(&Path::new(REPOSITORY).join(".ci/saved/relay"));
+    let old = files(&Path::new(REPOSITORY).join("tests/saved/relay"));
     assert!(!old.is_empty());
     for (path, text) in old {
         assert!(schema.is_valid(&serde_json::from_str(&text).unwrap()), "{}", path.display());

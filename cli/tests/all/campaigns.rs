@@ -329,7 +329,7 @@ fn a_campaign_of_an_earlier_revision_reports_its_runs_and_names_its_release() {
 fn a_campaign_of_the_last_release_reports_and_says_why_it_cannot_continue() {
     let folder = dir();
     let path = folder.path().join("campaign.json");
-    let saved = include_str!("../../../.ci/saved/campaigns/kept.json");
+    let saved = include_str!("../../../tests/saved/campaigns/kept.json");
     std::fs::write(&path, saved).expect("a copy");
     let command = "simulate lock --bug no-fencing --keep-going --no-shrink --no-save --json";
     let (code, out, _) =
@@ -343,8 +343,8 @@ fn a_campaign_of_the_last_release_reports_and_says_why_it_cannot_continue() {
 #[test]
 fn the_checksum_of_a_shard_of_format_1_is_verified() {
     let folder = dir();
-    let first = include_str!("../../../.ci/saved/campaigns/shard-1.json");
-    let second = include_str!("../../../.ci/saved/campaigns/shard-2.json");
+    let first = include_str!("../../../tests/saved/campaigns/shard-1.json");
+    let second = include_str!("../../../tests/saved/campaigns/shard-2.json");
     let [one, two] = ["1", "2"].map(|name| folder.path().join(name));
     std::fs::write(&two, second).expect("a copy");
     let command = "simulate paxos --runs 10 --no-save --json";

@@ -1,4 +1,4 @@
-//! The text of a reason is the user's, whatever it looks like. `all/recovery/random/reason_law.rs` has the law.
+//! The text of a reason is the user's, whatever it looks like. `quick/recovery/random/reason_law.rs` has the law.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 

@@ -13,7 +13,7 @@ use splitbrain::{Faults, Scenario};
 /// their faults (`faultless`), and in each of the named `edits`.
 pub fn assert_answers<P: Saved>(folder: &str, same: &[Scenario<P>], edits: &[Edit<'_, P>]) {
     let mut folders = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors();
-    let saved = folders.find_map(|it| it.join(".ci/saved").canonicalize().ok()).unwrap();
+    let saved = folders.find_map(|it| it.join("tests/saved").canonicalize().ok()).unwrap();
     let facts = fs::read_to_string(saved.join("facts.jsonl")).unwrap();
     let facts = Vec::from_iter(facts.lines().map(|line| line.parse::<Value>().unwrap()));
     let faultless = Vec::from_iter(same.iter().map(|it| it.clone().faults(Faults::NONE)));
@@ -32,7 +32,7 @@ pub fn assert_answers<P: Saved>(folder: &str, same: &[Scenario<P>], edits: &[Edi
             "fixed": passing(|folder, scenarios| assert_fixed(folder, scenarios)),
         });
 
-        let file = format!(".ci/saved/{folder}/{}", entry.file_name().display());
+        let file = format!("tests/saved/{folder}/{}", entry.file_name().display());
         let recorded = facts.iter().find(|it| it["file"] == file);
         let recorded = recorded.map_or(&Value::Null, |it| &it["passes"]);
         if found != *recorded {

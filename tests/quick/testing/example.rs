@@ -94,7 +94,7 @@ fn a_failing_test_explains_the_violation_and_saves_it() {
     let written = folder.path().join("primary-backup-confirmed-orders-survive.json");
     let written_path = written.display().to_string();
     let expected = [
-        ("the place of the assertion", "tests/all/testing/example.rs:"),
+        ("the place of the assertion", "tests/quick/testing/example.rs:"),
         ("the description", "A backup that takes over has every order that was confirmed."),
         ("the page", "primary-backup-confirmed-orders-survive.html"),
         ("where the file is", &written_path),
@@ -105,7 +105,7 @@ fn a_failing_test_explains_the_violation_and_saves_it() {
     }
     // The message lies between the location of the panic and the first saved file.
     let lines =
-        text.lines().skip_while(|line| !line.contains("tests/all/testing/example.rs:")).skip(1);
+        text.lines().skip_while(|line| !line.contains("tests/quick/testing/example.rs:")).skip(1);
     pin_lines(&Vec::from_iter(lines.take_while(|line| !line.starts_with("open it:"))));
     pin(line_with(&text, "  bounds  "));
 

@@ -1,6 +1,6 @@
 //! Runs the example programs, and checks their output.
 //!
-//! `cargo test` builds them first. `cargo test --test all` does not.
+//! `cargo test` builds them first. `cargo test --test quick` does not.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;

@@ -70,7 +70,7 @@ fn facts_of(mut file: Value) -> Value {
 
 #[test]
 fn every_stored_file_keeps_its_facts() {
-    let recorded = stored(".ci/saved/facts.jsonl");
+    let recorded = stored("tests/saved/facts.jsonl");
     assert!(recorded.lines().count() > 400);
     for line in recorded.lines() {
         let mut expected: Map<String, Value> = serde_json::from_str(line).unwrap();
