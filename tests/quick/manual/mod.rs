@@ -14,7 +14,7 @@ const SOURCES: &[&str] = &[
     "async/src/real.rs",
     "cli/src/lib.rs",
     "crates/process/src/debugger.rs",
-    "crates/process/tests/quick/workloads/example.rs",
+    "crates/process/tests/all/workloads/example.rs",
     "docs/guide/code/election.rs",
     "docs/guide/code/jobs.rs",
     "docs/guide/code/lock.rs",
