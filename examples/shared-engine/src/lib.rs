@@ -1,0 +1,1 @@
+//! Only the dependencies in `Cargo.toml` matter.
