@@ -21,15 +21,17 @@ side_target=$target/side
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 
-# Selects all packages that run services and programs. With `stateright`, they use the same build of
-# the engine as `cargo test`.
+# These selections use the build of the engine that `cargo test` makes. `.ci/run builds` checks that.
+# The command line with every feature:
+full=(--locked --features splitbrain-cli/full)
+# The packages that run services and programs, and searches on several machines. The last one only
+# selects the engine's features.
 runtimes=(
-    --locked --no-default-features --features=splitbrain-cli/{programs,stateright}
-    --package={splitbrain-{async,cli,cluster,histories,maelstrom,process},maelstrom-node}
+    --locked --package={splitbrain-{async,cluster,histories,hosts,maelstrom,process},maelstrom-node,splitbrain-tests}
     # Optimising the tests of this package takes much longer than running them.
     --config profile.dev.package.splitbrain-async.opt-level=0
 )
-# The ignored tests of the programs `all` that are not checks: a benchmark, and the two with which a
+# The ignored tests that are not checks: a benchmark, and the two with which a
 # reader of the guide saves a file. Those of the playground have a stage that builds it.
 not_checks=(--skip={browser::playground::,a_million_operations,election::save_the_counterexample,jobs::find_and_save_the_bug})
 # Cargo only warns about a name that an earlier version lacks.
@@ -130,47 +132,75 @@ use_oldest_rust() {
     export CARGO_TARGET_DIR=$target/oldest
 }
 
-# A stage is a function `stage_NAME() { # description` of the calling script.
+# A stage is a function `TIER_NAME() { # description` of the calling script, whose array `tiers` has its tiers.
 script=.ci/$(basename "$0")
 
-list_stages() {
-    sed -nE 's/^stage_([a-z-]+)\(\) \{ # /\1\t/p' "$script"
+list_stages() { # tier
+    sed -nE "s/^$1_([a-z-]+)\(\) \{ # /\1\t/p" "$script"
+}
+
+# Prints the tier of a stage, and fails if there is no such stage.
+tier_of() { # stage
+    local tier
+    # shellcheck disable=SC2154
+    for tier in "${tiers[@]}"; do
+        if declare -F "${tier}_$1" > /dev/null; then
+            echo "$tier"
+            return
+        fi
+    done
+    fail "$script has no stage \`$1\`. These exist:" "$(main --list)"
 }
 
 # Runs each stage in a process of its own, and continues after a failure.
 run_stages() { # stages...
-    local stage start result
+    local stage result wall user system TIMEFORMAT='%0R %0U %0S'
     for stage; do
         printf '\n== %s %s (after %s s)\n' "$script" "$stage" "$SECONDS"
-        start=$SECONDS
         result=passed
-        bash "$script" "$stage" 2>&1 | tee "$scratch/$stage.log" || result=FAILED
+        { time bash "$script" "$stage" 2>&1 | tee "$scratch/$stage.log"; } 2> "$scratch/$stage.time" || result=FAILED
         [ $result = passed ] || sed -n '/^---- .* stdout ----$/,/^test result:/p' "$scratch/$stage.log" >> "$scratch/failures"
-        printf '%s %5d s  %s %s\n' "$result" $((SECONDS - start)) "$script" "$stage" | tee -a "$scratch/results"
+        read -r wall user system < <(tail -n 1 "$scratch/$stage.time")
+        printf '%s %5d s %5d CPU s  %s %s\n' "$result" "$wall" $((user + system)) "$script" "$stage" | tee -a "$scratch/results"
     done
 }
 
 # The calling script may replace this with a faster schedule.
-run_all_stages() { # stages...
+run_tier() { # stages...
     run_stages "$@"
 }
 
-main() { # --list, or stages...
-    local stage stages
+main() { # --list, or a tier and optionally --from STAGE, or stages...
+    local tier stage stages=("$@")
     if [ "$*" = --list ]; then
-        list_stages | expand -t 14
+        for tier in "${tiers[@]}"; do
+            echo "$tier:"
+            list_stages "$tier" | sed 's/^/  /' | expand -t 16
+        done
         return
+    elif [[ " ${tiers[*]} " = *" $1 "* ]]; then
+        mapfile -t stages < <(list_stages "$1" | cut -f 1)
+        if [ $# -eq 1 ]; then
+            run_tier "${stages[@]}"
+        else
+            [[ $# -eq 3 && $2 = --from ]] || fail "usage: $script $1 [--from STAGE]"
+            [[ " ${stages[*]} " = *" $3 "* ]] || fail "the tier \`$1\` has no stage \`$3\`. It has: ${stages[*]}"
+            while [ "${stages[0]}" != "$3" ]; do
+                stages=("${stages[@]:1}")
+            done
+            run_stages "${stages[@]}"
+        fi
+    elif [ $# -eq 1 ]; then
+        tier=$(tier_of "$1")
+        "${tier}_$1"
+        return
+    else
+        for stage; do
+            tier_of "$stage" > /dev/null
+        done
+        run_stages "$@"
     fi
-    for stage; do
-        declare -F "stage_$stage" > /dev/null ||
-            fail "$script has no stage \`$stage\`" "usage: $script [--list | STAGE...]" "" "$(main --list)"
-    done
-    stages=("$@")
-    case $# in
-        0) mapfile -t stages < <(list_stages | cut -f 1); run_all_stages "${stages[@]}" ;;
-        1) "stage_$1"; return ;;
-        *) run_stages "$@" ;;
-    esac
+
     # A reader may get only the end of this long log.
     if [ -s "$scratch/failures" ]; then
         printf '\n== the tests that have failed\n'
