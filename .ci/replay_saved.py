@@ -7,6 +7,7 @@ tests/saved/README.md describes the facts.
 """
 
 import json
+import re
 import subprocess
 import sys
 import tempfile
@@ -22,7 +23,7 @@ def git(*arguments: str, stdin: str = "") -> str:
 
 def stored_files(versions: list[str]) -> list[str]:
     """Returns the counterexamples of the versions as `VERSION:PATH`, and those of tests/saved as paths."""
-    released = git("grep", "-l", FORMAT, *versions, "--", "*.json", ":!.ci")
+    released = git("grep", "-l", FORMAT, *versions, "--", "*.json", ":!.ci", ":!tests/saved")
     return (released + git("grep", "-l", "--untracked", FORMAT, "--", "tests/saved/*.json")).splitlines()
 
 
@@ -43,6 +44,8 @@ def replay(program: str, facts: dict[str, Any]) -> str | None:
         done = subprocess.run([program, "replay", path, "--json"], cwd=folder, capture_output=True, text=True, check=False)
     if done.returncode != facts["replay"]:
         return f"{done.stdout}{done.stderr}the replay of {name} exits with {done.returncode} instead of {facts['replay']}"
+    if facts.get("as_recorded") and not re.search('"as_recorded": ?true', done.stdout):
+        return f"{done.stdout}{name} does not replay to its recorded violation"
     return None
 
 

@@ -1,4 +1,4 @@
-//! Every stored counterexample has the facts that 9a731913 has read from it, also after saving it again.
+//! Every stored counterexample has the facts that a release has read from it, also after saving it again.
 
 use std::process::Command;
 
@@ -45,7 +45,7 @@ fn stored(name: &str) -> String {
 }
 
 /// Returns the facts of a file in format 2, with the keys of `facts.jsonl`.
-fn facts_of(mut file: Value) -> Value {
+fn facts_of(mut file: Value, was_format_1: bool) -> Value {
     let mut facts = file["failure"].as_object().cloned().unwrap_or_default();
     facts.entry("text").or_insert(file["reason"].take());
     if let Some(signature) = file["failure"]["cause"].get("signature") {
@@ -55,9 +55,11 @@ fn facts_of(mut file: Value) -> Value {
     if let Some(inputs) = file["needs"].as_object_mut().and_then(|it| it.remove("inputs")) {
         facts.insert("inputs".into(), inputs);
     }
-    // 9a731913 had only the rules that this states, for every violation of liveness.
-    let former = file["needs"].as_object_mut().and_then(|it| it.remove("former_liveness"));
-    assert!(former.is_some() || !facts.contains_key("recovery"), "{file}");
+    if was_format_1 {
+        // That format had only the rules that this states, for every violation of liveness.
+        let former = file["needs"].as_object_mut().and_then(|it| it.remove("former_liveness"));
+        assert!(former.is_some() || !facts.contains_key("recovery"), "{file}");
+    }
     facts.insert("quoted".into(), json!(file["migrated"] != true));
     for key in ["invariant", "needs", "check"] {
         facts.insert(key.into(), file[key].take());
@@ -76,13 +78,15 @@ fn every_stored_file_keeps_its_facts() {
         let mut expected: Map<String, Value> = serde_json::from_str(line).unwrap();
         let name = expected.remove("file").unwrap();
         let name = name.as_str().unwrap();
-        expected.retain(|key, _| key != "replay" && key != "passes");
+        expected.retain(|key, _| !["replay", "as_recorded", "passes"].contains(&key.as_str()));
 
-        let file = Counterexample::<Json>::parse(&stored(name), name).unwrap();
+        let text = stored(name);
+        let was_format_1 = text.parse::<Value>().unwrap()["version"] == 1;
+        let file = Counterexample::<Json>::parse(&text, name).unwrap();
         let saved = file.to_json();
         let fields: Value = serde_json::from_str(&saved).unwrap();
         assert_eq!(fields["version"], 2, "{name}");
-        assert_eq!(facts_of(fields), Value::Object(expected), "{name}");
+        assert_eq!(facts_of(fields, was_format_1), Value::Object(expected), "{name}");
 
         let again = Counterexample::<Json>::parse(&saved, name).unwrap();
         assert_eq!((&again, again.to_json()), (&file, saved), "{name}");

@@ -5,6 +5,7 @@ use std::process::Command;
 
 use serde_json::{Value, json};
 use test_support::deadline::{DEADLINE, exit_if_blocked};
+use test_support::files::{files_below, read_text};
 
 const SCHEMA: &str = include_str!("../../docs/counterexample.schema.json");
 const REPOSITORY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
@@ -56,13 +57,21 @@ fn every_counterexample_matches_the_schema() {
 }
 
 #[test]
-fn files_of_version_1_match_their_schema() {
-    let schema = include_str!("../../docs/counterexample-1.schema.json");
-    let schema = jsonschema::validator_for(&serde_json::from_str(schema).unwrap()).unwrap();
-    let old = files(&Path::new(REPOSITORY).join("tests/saved/relay"));
-    assert!(!old.is_empty());
-    for (path, text) in old {
-        assert!(schema.is_valid(&serde_json::from_str(&text).unwrap()), "{}", path.display());
+fn the_files_of_releases_match_the_schema_of_their_version() {
+    let released = files_below(&Path::new(REPOSITORY).join("tests/saved"));
+    let first = include_str!("../../docs/counterexample-1.schema.json");
+    for (version, schema) in [(1, first), (2, SCHEMA)] {
+        let schema = jsonschema::validator_for(&serde_json::from_str(schema).unwrap()).unwrap();
+        let mut checked = 0;
+        for path in &released {
+            let file: Value = serde_json::from_str(&read_text(path)).unwrap_or_default();
+            if file["format"] == "splitbrain-counterexample" && file["version"] == version {
+                let errors = Vec::from_iter(schema.iter_errors(&file).map(|it| it.to_string()));
+                assert!(errors.is_empty(), "{}: {errors:?}", path.display());
+                checked += 1;
+            }
+        }
+        assert!(checked >= 40, "only {checked} files have version {version}");
     }
 }
 
