@@ -11,7 +11,7 @@ export MALLOC_CONF=thp:always,metadata_thp:always
 unset GOLDENS PROPTEST_CASES SPLITBRAIN_BUDGET SPLITBRAIN_SEED TEST_SIZE
 
 # The releases. The files of all must open, and the documented programs of the latest must work.
-versions=(012b93b 20bfb1f addace3 fd69410d 47712c29 98fb8e04 e3a112b7 be6c65e9 4fd592d5 ab1a507a 9a731913)
+versions=(012b93b 20bfb1f addace3 fd69410d 47712c29 98fb8e04 e3a112b7 be6c65e9 4fd592d5 ab1a507a 9a731913 52fe7909)
 latest=${versions[-1]}
 platforms=(x86_64-pc-windows-msvc aarch64-apple-darwin)
 
