@@ -1,13 +1,40 @@
 //! The `bench` command, which compares engines.
 
+use clap::Args;
 use serde_json::{Value, json};
-use splitbrain_cli::inside::{Bench, CliError, Page, Session, exit};
+use splitbrain_cli::inside::{CliError, Page, Session, exit};
 
 use crate::engines::Engine;
 use crate::measure::Outcome;
 use crate::print;
 use crate::rows::{self, Row};
 use crate::workloads::{self, WORKLOADS, Workload};
+
+/// Selects the benchmarks and how often to run them.
+#[derive(Args, Clone, Debug)]
+pub(crate) struct Bench {
+    /// The benchmarks, by name or by kind [default: all of full size]
+    #[arg(value_name = "WORK")]
+    works: Vec<String>,
+    /// Use the small sizes, which take less than a minute in total
+    #[arg(long)]
+    short: bool,
+    /// Include the benchmarks that take minutes
+    #[arg(long, conflicts_with = "short")]
+    long: bool,
+    /// Run each row N times and report the median
+    #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..))]
+    repeat: u16,
+    /// Skip the other checkers
+    #[arg(long)]
+    only_ours: bool,
+    /// List the benchmarks with their expected counts
+    #[arg(long)]
+    list: bool,
+    /// Measure one row in this process, and print it as a line of JSON
+    #[arg(long, hide = true, num_args = 2, value_names = ["WORK", "ENGINE"])]
+    row: Option<Vec<String>>,
+}
 
 /// Measures every engine on each selected workload.
 pub(crate) fn bench(session: &mut Session<'_>, options: &Bench) -> Result<u8, CliError> {

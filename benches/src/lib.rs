@@ -1,4 +1,4 @@
-//! Development tools for splitbrain. Users of the library do not need this crate.
+//! Benchmarks of splitbrain. Users of the library do not need this crate.
 //!
 //! `bench` compares exploration with other model checkers, on workloads with published state
 //! counts:
@@ -13,14 +13,13 @@
 //!
 //! Compare ratios within one table, because absolute figures vary with the machine.
 //!
-//! `speed` measures the simulator, and `goldens` regenerates golden files and generated pages.
+//! `speed` measures the simulator.
 
 #![warn(missing_docs)]
 
 pub mod baselines;
 mod bench;
 pub mod engines;
-mod goldens;
 pub mod measure;
 pub mod phases;
 mod print;
@@ -34,9 +33,9 @@ use std::io::{self, Write};
 use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
-use splitbrain_cli::inside::{Bench, Common, Session, exit};
+use splitbrain_cli::inside::{Common, Session, exit};
 
-/// Benchmark splitbrain, and regenerate its golden files and generated pages.
+/// Benchmark splitbrain.
 #[derive(Parser, Debug)]
 #[command(name = "splitbrain-workshop", term_width = 100)]
 pub struct CommandLine {
@@ -49,7 +48,7 @@ pub struct CommandLine {
 #[derive(Subcommand, Debug)]
 enum Command {
     /// Compare exploration with other model checkers
-    Bench(Bench),
+    Bench(bench::Bench),
     /// Measure the simulator's throughput
     Speed {
         /// Run only workloads whose names start with this, such as R2 [default: all]
@@ -58,12 +57,6 @@ enum Command {
         /// Run each workload once without timing it, for tools that count instructions
         #[arg(long)]
         once: bool,
-    },
-    /// Regenerate the golden files and generated pages
-    Goldens {
-        /// Regenerate only these groups
-        #[arg(value_name = "NAME", value_parser = goldens::names())]
-        names: Vec<String>,
     },
 }
 
@@ -83,6 +76,5 @@ pub fn execute(line: &CommandLine, out: &mut dyn Write, err: &mut dyn Write) -> 
             session.print(&if *once { speed::once(named) } else { speed::table(named) })?;
             Ok(exit::HOLDS)
         }
-        Command::Goldens { names } => goldens::write(session, names),
     })
 }

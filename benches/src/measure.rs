@@ -133,6 +133,20 @@ fn memory(label: &str) -> Option<u64> {
     Some(kilobytes * 1_024)
 }
 
+/// Returns the CPU time of this thread, in seconds.
+#[cfg(unix)]
+pub(crate) fn thread_time() -> f64 {
+    let spent = rustix::time::clock_gettime(rustix::time::ClockId::ThreadCPUTime);
+    spent.tv_sec as f64 + spent.tv_nsec as f64 / 1e9
+}
+
+/// Returns the wall-clock seconds since the first call, in place of the thread's CPU time.
+#[cfg(not(unix))]
+pub(crate) fn thread_time() -> f64 {
+    static START: std::sync::OnceLock<Stopwatch> = std::sync::OnceLock::new();
+    START.get_or_init(Stopwatch::start).seconds()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -98,12 +98,9 @@ fn output_paths(command: &Command) -> Vec<PathBuf> {
         Command::Explain(flags) => vec![flags.out.clone()],
         Command::Reach(flags) => vec![flags.out.clone()],
         Command::GenTests(flags) => vec![Some(flags.out.join("any"))],
-        Command::List(flags) => vec![flags.markdown.clone()],
-        Command::Bugs(flags) => {
-            let tables = [&flags.markdown, &flags.hits].map(Clone::clone);
-            [file_in(&flags.save)].into_iter().chain(tables).collect()
-        }
-        Command::Show(_)
+        Command::Bugs(flags) => vec![file_in(&flags.save)],
+        Command::List(_)
+        | Command::Show(_)
         | Command::Check(_)
         | Command::Replay(_)
         | Command::Play(_)
@@ -111,7 +108,6 @@ fn output_paths(command: &Command) -> Vec<PathBuf> {
         | Command::Linearize(_)
         | Command::CheckIsolation(_)
         | Command::Maelstrom(_)
-        | Command::Bench(_)
         | Command::Completions(_) => vec![],
     };
     files.into_iter().flatten().collect()

@@ -14,8 +14,7 @@
 //! Depend on this crate with `default-features = false` to build only what those commands need.
 //! The README lists the features.
 //!
-//! Redirected standard output depends only on the command, except for `bench`. Rates and progress
-//! go to standard error.
+//! Redirected standard output depends only on the command. Rates and progress go to standard error.
 //!
 #![doc = include_str!("details.md")]
 #![warn(missing_docs)]
@@ -24,9 +23,6 @@
 
 mod announced;
 mod arguments;
-#[cfg(feature = "dev-tools")]
-#[doc(hidden)]
-pub mod benchmarks;
 mod campaign_file;
 mod commands;
 mod files;
@@ -52,11 +48,11 @@ use session::Session;
 /// What the repository's programs, benchmarks and tests share.
 #[doc(hidden)]
 pub mod inside {
-    pub use crate::arguments::{Bench, Common};
+    pub use crate::arguments::Common;
+    pub use crate::parameters::format_settings;
+    pub use crate::print::catalog::summary;
     pub use crate::print::{Page, Tone, count};
     pub use crate::progress::Stopwatch;
-    #[cfg(feature = "dev-tools")]
-    pub use crate::progress::cpu_time;
     pub use crate::session::{CliError, Session, exit};
 
     /// Returns [`splitbrain_models::catalog`]. Each caller of that function compiles the models' cold
@@ -108,8 +104,7 @@ pub fn run_as(name: &'static str, version: &'static str, catalog: Catalog) -> Ex
 
 /// Runs one command and returns its exit code. The first argument is the program's name.
 ///
-/// Reports go to `out` and errors to `err`. Progress, and the output of `bench`, go to the
-/// process's own streams.
+/// Reports go to `out` and errors to `err`. Progress goes to the process's own streams.
 ///
 /// # Panics
 /// If a model's parameter has the name of a flag.

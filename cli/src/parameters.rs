@@ -14,7 +14,7 @@ pub(crate) fn format_value(model: &dyn AnyModel, name: &str, value: u64) -> Stri
 }
 
 /// Formats the settings of a scenario: `turns n0,n1, commands 2`.
-pub(crate) fn format_settings(model: &dyn AnyModel, settings: &[(&str, u64)]) -> String {
+pub fn format_settings(model: &dyn AnyModel, settings: &[(&str, u64)]) -> String {
     let format = |&(name, value)| format_setting(model, name, value);
     Vec::from_iter(settings.iter().map(format)).join(", ")
 }

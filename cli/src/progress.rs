@@ -85,20 +85,6 @@ impl Stopwatch {
     }
 }
 
-/// Returns the CPU time of this thread, in seconds.
-#[cfg(all(feature = "dev-tools", unix))]
-pub fn cpu_time() -> f64 {
-    let spent = rustix::time::clock_gettime(rustix::time::ClockId::ThreadCPUTime);
-    spent.tv_sec as f64 + spent.tv_nsec as f64 / 1e9
-}
-
-/// Returns the wall-clock seconds since the first call, in place of the thread's CPU time.
-#[cfg(all(feature = "dev-tools", not(unix)))]
-pub fn cpu_time() -> f64 {
-    static START: std::sync::OnceLock<Stopwatch> = std::sync::OnceLock::new();
-    START.get_or_init(Stopwatch::start).seconds()
-}
-
 /// Names the flag of a limit. `is_default_memory` is set if the user gave no `--memory`.
 pub(crate) fn describe_limit(limit: LimitReached, is_default_memory: bool) -> String {
     match limit {

@@ -4,9 +4,9 @@ use std::fmt::Write;
 
 use splitbrain::simulate::{Fault, Latency, Outcome, Plan, TimedFault, Workload, run};
 use splitbrain::{NodeId, Protocol, Scenario, Span};
-use splitbrain_cli::inside::cpu_time;
 
 use super::{gossip, rafts, toys};
+use crate::measure::thread_time;
 
 /// A workload.
 pub struct Row {
@@ -164,12 +164,12 @@ pub fn table(prefixes: &[String]) -> String {
         (row.run)(0);
         let mut speeds: Vec<f64> = (1..=SAMPLES)
             .map(|sample| {
-                let before = cpu_time();
+                let before = thread_time();
                 let mut done = 0;
                 let mut elapsed = 0.0;
                 for seed in (sample as u64..).step_by(SAMPLES) {
                     done += (row.run)(seed);
-                    elapsed = cpu_time() - before;
+                    elapsed = thread_time() - before;
                     if elapsed >= MIN_SAMPLE_SECONDS {
                         break;
                     }

@@ -159,10 +159,6 @@ fn examples(name: &str, model: &str, bug: &str) -> Vec<(&'static str, Vec<String
             ],
         ),
         ("list", vec![line("list"), line(&format!("list {model}"))]),
-        (
-            "bench",
-            vec![line("bench --list"), line("bench paxos --short"), line("bench two-phase-8")],
-        ),
         ("completions", vec![line(&format!("completions bash > {name}.bash"))]),
     ]
 }

@@ -8,7 +8,7 @@ use clap::{ArgGroup, Args};
 use crate::values;
 
 /// The flags of searches that do not store exact keys.
-const WITHOUT_KEYS: [&str; 3] = ["reference", "fingerprint", "web"];
+const WITHOUT_KEYS: [&str; 2] = ["fingerprint", "web"];
 
 #[derive(Args, Debug)]
 #[command(next_help_heading = "Large searches")]

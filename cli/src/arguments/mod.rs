@@ -1,7 +1,6 @@
 //! Declares the commands and their flags. `parse` adds the models' parameters and parses the
 //! arguments.
 
-mod bench;
 mod campaign;
 mod conformance;
 mod help;
@@ -28,7 +27,6 @@ use splitbrain::testing::WarningKind;
 
 use crate::values;
 
-pub use bench::Bench;
 pub(crate) use campaign::CampaignFlags;
 pub(crate) use conformance::{CheckLog, GenTests};
 #[cfg(feature = "histories")]
@@ -116,9 +114,6 @@ pub(crate) enum Command {
     Linearize(Linearize),
     /// Check recorded transactions against an isolation level
     CheckIsolation(CheckIsolation),
-    /// Benchmark exploration against other checkers
-    #[command(hide = true)]
-    Bench(Bench),
     /// Print a completion script for a shell
     Completions(Completions),
 }
@@ -136,23 +131,12 @@ pub(crate) struct Bugs {
     /// Save the shortest counterexample of each bug as DIR/MODEL-BUG.json
     #[arg(long, value_name = "DIR")]
     pub(crate) save: Option<PathBuf>,
-    /// Write the table to PATH as Markdown
-    #[arg(long, hide = true, value_name = "PATH")]
-    pub(crate) markdown: Option<PathBuf>,
-    /// Measure each bug's CPU time per failure instead, and write it to PATH
-    #[arg(long, hide = true, value_name = "PATH", conflicts_with_all = ["save", "markdown"])]
-    pub(crate) hits: Option<PathBuf>,
 }
 
 #[derive(Args, Debug)]
 pub(crate) struct List {
     /// List the scenarios and known bugs of this model
-    #[arg(conflicts_with = "markdown")]
     pub(crate) model: Option<String>,
-    /// Write a Markdown index to PATH (docs/models.md), and a page and a diagram for each model to
-    /// the directory of the same name
-    #[arg(long, hide = true, value_name = "PATH")]
-    pub(crate) markdown: Option<PathBuf>,
 }
 
 #[derive(Args, Debug)]
@@ -294,19 +278,16 @@ pub(crate) struct Explore {
         long,
         value_name = "NODES",
         value_delimiter = ',',
-        conflicts_with_all = ["no_symmetry", "states", "reference", "coverage", "fingerprint", "web"]
+        conflicts_with_all = ["no_symmetry", "states", "coverage", "fingerprint", "web"]
     )]
     pub(crate) symmetric: Vec<String>,
-    /// Use the slow reference search, against which the default search is tested
-    #[arg(long, hide = true)]
-    pub(crate) reference: bool,
     /// Save memory by storing a hash of each state, of 64 or 128 bits. A hash collision can hide a
     /// state; the report gives the probability of that
     #[arg(long, value_name = "BITS", value_parser = values::fingerprint, conflicts_with = "web")]
     pub(crate) fingerprint: Option<Fingerprint>,
     /// Also report how often each handler ran, what never happened, the number of states at each
     /// depth, and what makes the state space large
-    #[arg(long, conflicts_with_all = ["reference", "web"])]
+    #[arg(long, conflicts_with = "web")]
     pub(crate) coverage: bool,
     /// Also print the goals, all parameters and the search's statistics
     #[arg(long)]
@@ -550,9 +531,6 @@ impl Format {
 pub(crate) struct Invocation {
     pub(crate) common: Common,
     pub(crate) command: Command,
-    /// The original arguments, without the program's name.
-    #[cfg_attr(not(feature = "dev-tools"), expect(dead_code, reason = "only `bench` reads it"))]
-    pub(crate) raw_args: Vec<OsString>,
     /// The model parameters that were given.
     pub(crate) parameters: BTreeMap<String, u64>,
     /// Remarks on values that are valid, but may not be what was meant.

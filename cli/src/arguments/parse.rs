@@ -242,9 +242,8 @@ pub(crate) fn parse(
         }
         Some(_) | None => BTreeMap::new(),
     };
-    let raw_args = arguments.iter().skip(1).cloned().collect();
     let warnings = duration_warnings(&matches);
-    Ok(Invocation { common: line.common, command: line.command, raw_args, parameters, warnings })
+    Ok(Invocation { common: line.common, command: line.command, parameters, warnings })
 }
 
 fn duration_warnings(matches: &ArgMatches) -> Vec<String> {

@@ -10,8 +10,6 @@ use splitbrain::shrink::Effort;
 use splitbrain::simulate::Campaign;
 use splitbrain::{Evidence, Omission};
 
-#[cfg(feature = "dev-tools")]
-use super::hits;
 use crate::arguments::{Bugs, ResourceLimits};
 use crate::print;
 use crate::print::bugs::{Explored, Row, Simulated};
@@ -20,22 +18,12 @@ use crate::session::{CliError, Session, file_text};
 
 /// Finds every bug with both engines.
 pub(super) fn bugs(session: &mut Session<'_>, bugs: &Bugs) -> Result<u8, CliError> {
-    #[cfg(not(feature = "dev-tools"))]
-    if bugs.hits.is_some() {
-        return Err(CliError::needs_feature("--hits", "dev-tools"));
-    }
-    #[cfg(feature = "dev-tools")]
-    if let Some(path) = &bugs.hits {
-        return hits::hits(session, bugs, path);
-    }
     let models: Vec<&dyn AnyModel> = match &bugs.model {
         Some(name) => vec![session.catalog.model(name)?],
         None => session.catalog.models().collect(),
     };
     let mut rows = Vec::new();
-    let mut equivalents = Vec::new();
     for model in models {
-        equivalents.extend(model.equivalents().iter().map(|equivalent| (model, equivalent)));
         for bug in model.bugs() {
             rows.push(find(session, model, bug, bugs)?);
             if interrupted() {
@@ -44,13 +32,6 @@ pub(super) fn bugs(session: &mut Session<'_>, bugs: &Bugs) -> Result<u8, CliErro
                 ));
             }
         }
-    }
-    if let Some(path) = &bugs.markdown {
-        let command = format!("{} bugs", session.program);
-        write_whole(
-            path,
-            &print::bugs::markdown(&rows, &equivalents, &command, bugs.runs, bugs.seed),
-        )?;
     }
     let missed = rows.iter().any(|row| {
         row.explored.is_none() || row.simulated.is_none() && row.only_explored.is_none()

@@ -86,7 +86,6 @@ fn explore_options(
         only,
         distinct: explore.distinct.unwrap_or(1),
         keep_obsolete: explore.keep_obsolete,
-        reference: explore.reference,
         threads: explore.threads.map_or_else(cores, usize::from),
         bytes: memory_limit(&explore.resources).map(|bytes| bytes.saturating_sub(used) as usize),
         spill: large.spill_dir(),

@@ -9,14 +9,6 @@ use crate::session::{CliError, Session, exit};
 
 /// Lists the catalog.
 pub(super) fn list(session: &mut Session<'_>, list: &List) -> Result<u8, CliError> {
-    #[cfg(not(feature = "dev-tools"))]
-    if list.markdown.is_some() {
-        return Err(CliError::needs_feature("--markdown", "dev-tools"));
-    }
-    #[cfg(feature = "dev-tools")]
-    if let Some(path) = &list.markdown {
-        return super::pages::write(session, path);
-    }
     let named = list.model.as_deref().map(|name| session.catalog.model(name)).transpose()?;
     if session.json {
         let models: Vec<Value> = match named {

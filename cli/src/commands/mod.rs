@@ -13,15 +13,11 @@ mod explore;
 mod gen_tests;
 #[cfg(feature = "histories")]
 mod history_file;
-#[cfg(feature = "dev-tools")]
-mod hits;
 #[cfg(feature = "histories")]
 mod linearize;
 mod list;
 #[cfg(feature = "programs")]
 mod maelstrom;
-#[cfg(feature = "dev-tools")]
-mod pages;
 mod play;
 mod reach;
 mod replay;
@@ -82,10 +78,6 @@ pub(crate) fn dispatch(session: &mut Session<'_>, invocation: &Invocation) -> Re
         Command::CheckIsolation(flags) => check_isolation::check_isolation(session, flags),
         #[cfg(not(feature = "histories"))]
         Command::CheckIsolation(_) => Err(CliError::needs_feature("check-isolation", "histories")),
-        #[cfg(feature = "dev-tools")]
-        Command::Bench(_) => crate::benchmarks::run(&invocation.raw_args, !session.progress),
-        #[cfg(not(feature = "dev-tools"))]
-        Command::Bench(_) => Err(CliError::needs_feature("bench", "dev-tools")),
         #[cfg(feature = "completions")]
         Command::Completions(flags) => completions::completions(session, flags.shell),
         #[cfg(not(feature = "completions"))]

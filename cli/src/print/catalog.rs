@@ -17,7 +17,7 @@ pub(crate) fn engine_label(engine: Engine) -> &'static str {
 }
 
 /// Returns the first paragraph of a model's module comment, or its description if that is shorter.
-pub(crate) fn summary(model: &dyn AnyModel) -> String {
+pub fn summary(model: &dyn AnyModel) -> String {
     let lines = model.prose().lines().map_while(|line| line.strip_prefix("//! "));
     let first = Vec::from_iter(lines).join(" ");
     if (1..model.about().len()).contains(&first.len()) { first } else { model.about().to_string() }

@@ -6,16 +6,12 @@ pub(crate) mod command;
 pub(crate) mod counterexample;
 pub(crate) mod coverage;
 pub(crate) mod explore;
-#[cfg(feature = "dev-tools")]
-pub(crate) mod hits;
 #[cfg(feature = "histories")]
 pub(crate) mod isolation;
 #[cfg(feature = "histories")]
 pub(crate) mod linearize;
 pub(crate) mod metrics;
 pub(crate) mod numbers;
-#[cfg(feature = "dev-tools")]
-pub(crate) mod pages;
 pub(crate) mod replay;
 pub(crate) mod report;
 pub(crate) mod shrink;

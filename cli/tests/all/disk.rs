@@ -62,8 +62,6 @@ fn counterexamples_and_output_files_survive_every_error() {
         ("", "explain FILE --out out"),
         ("", "shrink FILE --states 1 --tries 1 --out out"),
         ("", "reach raft leader-elected --out out"),
-        ("", "bugs clocks --runs 1 --markdown out"),
-        ("", "bugs clocks --runs 1 --hits out"),
         ("", "bugs clocks --runs 1 --save bugs"),
     ]);
 }

@@ -26,7 +26,6 @@ mod numbers;
 mod paced;
 mod packages;
 mod page_requests;
-mod pages;
 mod parameters;
 mod pictures;
 mod play;

@@ -38,21 +38,6 @@ fn exit_code_reflects_the_verdict() {
 }
 
 #[test]
-fn bench_forwards_its_arguments_to_cargo() {
-    let bench =
-        |cargo| decode(binary("--json bench paxos --short").env("CARGO", cargo).output_in_time());
-    let (code, _, reason) = bench("no/cargo");
-    assert_eq!(code, 2, "{reason}");
-    pin(&reason);
-    if cfg!(unix) {
-        let (_, out, _) = bench("echo");
-        assert!(out.starts_with("run --release --manifest-path "), "{out}");
-        assert!(out.ends_with(" --quiet -- --json bench paxos --short\n"), "{out}");
-        assert_eq!(bench("false").0, 1, "its exit code is ours");
-    }
-}
-
-#[test]
 fn closed_stdout_is_not_an_error() {
     let mut child = binary("show raft --json").spawn().expect("it runs");
     drop(child.stdout.take());

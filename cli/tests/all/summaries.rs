@@ -170,3 +170,10 @@ fn check_continues_after_a_prefix_that_cannot_happen() {
     assert_eq!((code, &checks[0]["verdict"]), (3, &"inconclusive".into()));
     assert_eq!(checks[1]["runs"], 1);
 }
+
+#[test]
+fn show_prints_the_progress_goal_once() {
+    let (code, shown, err) = splitbrain("show raft");
+    assert_eq!(code, 0, "{err}");
+    assert_eq!(shown.matches("600s").count(), 1, "although several scenarios have it: {shown}");
+}

@@ -72,7 +72,6 @@ fn every_command_matches_its_golden() {
         ("help-shrink", "shrink --help", 0),
         ("help-replay", "replay --help", 0),
         ("help-explain", "explain --help", 0),
-        ("help-bench", "bench --help", 0),
         ("help-completions", "completions --help", 0),
         ("list", "list", 0),
         ("list-json", "list --json", 0),
@@ -83,7 +82,7 @@ fn every_command_matches_its_golden() {
         ("check-all-deep", "check --all --deep --runs 20", 0),
         ("check-bug", "check toy --bug forgets-holder --save DIR/check", 1),
         ("check-bug-not-reachable", "check toy --bug forgets-holder --crashes 0 --runs 1", 3),
-        ("bugs", "bugs toy --runs 200 --markdown DIR/bugs.md --save DIR/bugs", 0),
+        ("bugs", "bugs toy --runs 200 --save DIR/bugs", 0),
         ("bugs-not-reached", "bugs --runs 1 --seed 2", 3),
         ("explore", "explore toy --clients 3", 0),
         ("explore-details", "explore toy --clients 3 --details", 0),
@@ -363,12 +362,8 @@ fn invalid_flags_are_rejected() {
         "explore toy --fingerprint 63",
         "explore toy --fingerprint wide",
         "explore toy --fingerprint 64 --web 127.0.0.1:3000",
-        "explore toy --fingerprint 64 --reference",
-        "explore toy --coverage --reference",
         "explore toy --coverage --web 127.0.0.1:3000",
         "explain one.json --format png",
-        "bench --short --long",
-        "bench --repeat 0",
         "completions cmd",
         "frobnicate",
     ] {
@@ -403,9 +398,7 @@ fn output_paths_are_checked_before_the_work() {
         "simulate toy --campaign DIR/GRANTS/campaign.json",
         "simulate toy --report DIR",
         "reach toy entered --out DIR/GRANTS/one.txt",
-        "bugs toy --markdown DIR/GRANTS/bugs.md",
         "bugs toy --save DIR/GRANTS/bugs",
-        "list --markdown DIR/GRANTS/models.md",
     ] {
         let arguments = arguments.replace("GRANTS", GRANTS);
         assert_rejected(dir.path(), &arguments);

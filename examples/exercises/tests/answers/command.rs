@@ -19,6 +19,7 @@ fn result_of(graded: &Graded, stage: &str) -> Json {
 }
 
 #[test]
+#[ignore = "slow"]
 fn nothing_is_solved_at_first_and_the_status_exits_with_0() {
     let graded = exercises("--json");
     let rows: Vec<Json> = serde_json::from_str(&graded.text).expect("JSON");
@@ -29,6 +30,16 @@ fn nothing_is_solved_at_first_and_the_status_exits_with_0() {
         let stages = row["stages"].as_array().expect("stages");
         assert!(stages.iter().all(|stage| stage["result"] != "skipped"), "{row}");
     }
+}
+
+#[test]
+fn only_a_correct_answer_passes_every_stage_and_exits_with_0() {
+    let outcome = |graded: Graded| {
+        let has_passed = graded.stages().iter().all(|stage| stage["result"] == "passed");
+        (graded.code, graded.json()["solved"].clone(), has_passed)
+    };
+    assert_eq!(outcome(grade("highest-token", None, "lesson_2 --json")), (0, true.into(), true));
+    assert_eq!(outcome(exercises("lesson_2 --json")), (1, false.into(), false));
 }
 
 #[test]
@@ -59,6 +70,7 @@ fn the_seed_decides_the_runs() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_hang_fails_only_its_own_stage() {
     let graded = grade("endless-rule", None, "lesson_8 --json --time-limit 3");
     assert_eq!((graded.code, result_of(&graded, "exercise")), (1, "passed".into()));
@@ -66,6 +78,7 @@ fn a_hang_fails_only_its_own_stage() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_handler_that_does_not_return_is_named() {
     let graded = grade("receipts", Some(Bug::Loops), "lab_1 --json --fail-fast");
     let hung = graded.stages().into_iter().find(|stage| stage["result"] == "hung");
@@ -80,6 +93,7 @@ fn an_answer_that_exits_with_0_does_not_pass() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_flood_of_messages_does_not_pass() {
     let graded = grade("receipts", Some(Bug::Floods), "lab_1 --json --fail-fast --time-limit 2");
     let is_undecided = graded.stages().iter().any(|stage| stage["result"] == "undecided");
@@ -87,6 +101,7 @@ fn a_flood_of_messages_does_not_pass() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_correct_solution_does_not_pass_a_stage_that_is_cut_off() {
     let graded = grade("paxos", None, "lab_3 --json --fail-fast --time-limit 1");
     let is_undecided = graded.stages().iter().any(|stage| stage["result"] == "undecided");

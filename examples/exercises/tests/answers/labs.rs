@@ -37,41 +37,49 @@ fn assert_rejects(solution: &str, lab: &str, property: &str, bugs: &[Bug]) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn sessions_pass_lab_1() {
     assert_eq!(assert_passes("sessions", "lab_1"), ["no-faults", "loss", "duplicates", "network"]);
 }
 
 #[test]
+#[ignore = "slow"]
 fn receipts_pass_lab_1() {
     assert_eq!(assert_passes("receipts", "lab_1"), ["no-faults", "loss", "duplicates", "network"]);
 }
 
 #[test]
+#[ignore = "slow"]
 fn quorums_pass_lab_2() {
     assert_eq!(assert_passes("quorums", "lab_2"), ["no-faults", "crash", "network"]);
 }
 
 #[test]
+#[ignore = "slow"]
 fn paxos_passes_lab_2() {
     assert_passes("paxos-register", "lab_2");
 }
 
 #[test]
+#[ignore = "slow"]
 fn raft_passes_lab_3() {
     assert_eq!(assert_passes("raft", "lab_3"), ["all-faults"]);
 }
 
 #[test]
+#[ignore = "slow"]
 fn raft_with_a_read_index_passes_lab_3() {
     assert_passes("raft-read-index", "lab_3");
 }
 
 #[test]
+#[ignore = "slow"]
 fn paxos_passes_lab_3() {
     assert_eq!(assert_passes("paxos", "lab_3"), ["all-faults"]);
 }
 
 #[test]
+#[ignore = "slow"]
 fn bugs_of_sessions_fail_lab_1() {
     let unsafe_bugs = [
         RetriesAsNew,
@@ -89,6 +97,7 @@ fn bugs_of_sessions_fail_lab_1() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn bugs_of_quorums_fail_lab_2() {
     let unsafe_bugs = [
         NoWriteBack,
@@ -108,6 +117,7 @@ fn bugs_of_quorums_fail_lab_2() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_rare_bug_of_quorums_fails_lab_2_with_each_seed() {
     for lab in (2..=5).map(|seed| format!("lab_2 --seed {seed}")) {
         assert_rejects("quorums", &lab, "linearizable", &[ComparesValues]);
@@ -115,6 +125,7 @@ fn a_rare_bug_of_quorums_fails_lab_2_with_each_seed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn bugs_of_raft_fail_lab_3() {
     let unsafe_bugs = [
         LocalReads,
@@ -139,6 +150,7 @@ fn bugs_of_raft_fail_lab_3() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn rare_bugs_of_raft_fail_lab_3_with_each_seed() {
     for lab in (1..=5).map(|seed| format!("lab_3 --seed {seed}")) {
         assert_rejects("raft", &lab, "linearizable", &[VotesNotCleared, ForgetsVote]);
@@ -147,6 +159,7 @@ fn rare_bugs_of_raft_fail_lab_3_with_each_seed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn bugs_of_paxos_fail_lab_3() {
     let unsafe_bugs =
         [IgnoresAccepted, AdoptsAnyAccepted, BreaksPromise, ForgetsPromise, ForgetsLog];

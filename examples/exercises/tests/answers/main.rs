@@ -1,12 +1,16 @@
-//! Solutions of the labs, and tests of the grader with them. The handout leaves this folder out.
+//! Answers to the lessons and the labs, and tests of the grader with them. The handout leaves this
+//! folder out.
 //!
-//! `cargo test -p exercises --features answers --test answers` runs the tests.
+//! `cargo test -p exercises --features answers --test answers` runs the quick tests. Add
+//! `-- --include-ignored --skip program::main --test-threads 1` for all of them.
 
 #![cfg(feature = "answers")]
 
 mod bug;
 mod command;
 mod labs;
+#[cfg(feature = "lesson-answers")]
+mod lessons;
 mod paxos;
 mod program;
 mod quorums;

@@ -6,7 +6,7 @@ use std::process::Command;
 use std::{env, fs};
 
 use exercises::lab::{Counter, Log, Register};
-use exercises::{Course, Options, lesson_8};
+use exercises::{Course, Options, lesson_2, lesson_8};
 use serde_json::Value as Json;
 use splitbrain::catalog::Catalog;
 use splitbrain::data;
@@ -35,6 +35,17 @@ impl lesson_8::Rules for EndlessRule {
     }
 }
 
+/// A correct answer to lesson 2.
+#[data]
+struct HighestToken;
+
+impl lesson_2::Fence for HighestToken {
+    fn takes(memory: &mut u8, token: u8) -> bool {
+        *memory = token.max(*memory);
+        *memory == token
+    }
+}
+
 fn course(solution: &str) -> Course {
     let course = Course::new(Catalog::new());
     match solution {
@@ -44,6 +55,7 @@ fn course(solution: &str) -> Course {
         "paxos-register" => course.lab::<Register, Paxos<Register>>(),
         "raft" | "raft-read-index" => course.lab::<Log, Raft>(),
         "paxos" => course.lab::<Log, Paxos<Log>>(),
+        "highest-token" => Course::new(Catalog::new().with(lesson_2::exercise::<HighestToken>())),
         "endless-rule" => Course::new(Catalog::new().with(lesson_8::exercise::<EndlessRule>())),
         _ => panic!("there is no solution `{solution}`"),
     }

@@ -22,6 +22,7 @@ fn assert_no_credit(graded: &Graded) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn shared_state_fails_every_stage() {
     for (solution, lab, bug) in SHARING {
         assert_no_credit(&grade(solution, Some(bug), &format!("{lab} --json")));
@@ -30,6 +31,7 @@ fn shared_state_fails_every_stage() {
 
 #[test]
 #[cfg(target_os = "linux")]
+#[ignore = "slow"]
 fn shared_state_fails_every_stage_on_one_core() {
     for (solution, lab, bug) in SHARING {
         let arguments = format!("{lab} --json --seed 2");

@@ -1,8 +1,8 @@
 //! Checks that both engines find every known bug, with the figures that tests/tables/bugs.md lists. Where
 //! only exploration finds a bug, the page says why.
 //!
-//! `splitbrain bugs --markdown tests/tables/bugs.md --save counterexamples` writes the page. All its
-//! figures are checked here. Instead of repeating a whole campaign, the tests
+//! `cargo xtask goldens bugs` writes the page. All its figures are checked here.
+//! Instead of repeating a whole campaign, the tests
 //! repeat the failing run, and the runs before it only if there are few. The quick suite takes one
 //! bug of each model, and the thorough suite shrinks only the short runs.
 //! `TEST_SIZE=deep cargo test --release bugs` checks every row in full. `.ci/guard.py` checks the shrunk

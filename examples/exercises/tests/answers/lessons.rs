@@ -1,6 +1,5 @@
-//! Tests the grader with answers to the exercises. Correct answers must pass, including unusual
-//! ones, and wrong or trivial answers must fail. They are kept here so that students do not see
-//! them.
+//! Tests the grader with answers to the lessons. Correct answers must pass, including unusual
+//! ones, and wrong or trivial answers must fail.
 
 use std::collections::BTreeSet;
 

@@ -1,56 +1,104 @@
-//! Renders the models as Markdown pages.
+//! Generates `docs/models.md`, and a page and a diagram for each model.
 
 use std::fmt::Write as _;
+use std::path::Path;
 
-use splitbrain::catalog::{AnyModel, Catalog};
+use splitbrain::catalog::{AnyModel, Catalog, Engine, Request};
+use splitbrain::engine::NoObserver;
+use splitbrain::explore::Limits;
+use splitbrain::internal::memory::cores;
+use splitbrain::internal::{shell, write_whole};
 use splitbrain::report::SystemReport;
+use splitbrain_cli::inside::summary;
 
-use super::catalog::summary;
-use super::command::Command;
+use crate::Result;
 
-/// What a model's diagram shows.
-#[derive(Debug)]
-pub(crate) struct Diagram {
-    pub(crate) scenario: String,
-    pub(crate) goal: String,
+/// A shortest trace to a goal.
+struct Diagram {
+    scenario: String,
+    goal: String,
     /// The goal's description.
-    pub(crate) description: String,
+    description: String,
+    svg: String,
+}
+
+/// Writes the pages and diagrams.
+pub(crate) fn write() -> Result {
+    for (path, text) in files()? {
+        write_whole(Path::new(&path), &text)?;
+    }
+    Ok(())
+}
+
+/// Returns the path and the text of each file.
+fn files() -> Result<Vec<(String, String)>> {
+    let catalog = splitbrain_databases::added_to(splitbrain_cli::inside::catalog());
+    let mut files = vec![("docs/models.md".to_string(), index(&catalog))];
+    for model in catalog.models() {
+        let systems = model.scenarios().iter().map(|info| model.describe(&request(info.name)));
+        let systems = systems.collect::<Result<Vec<_>, _>>()?;
+        let diagram = diagram(model)?;
+        let stem = format!("docs/models/{}", model.name());
+        files.push((format!("{stem}.md"), page(&catalog, model, &systems, &diagram)));
+        files.push((format!("{stem}.svg"), diagram.svg));
+    }
+    Ok(files)
+}
+
+fn request(scenario: &str) -> Request {
+    Request { scenario: scenario.to_string(), ..Request::default() }
+}
+
+/// Draws the goal that the model names for its diagram, or else the last of its first scenario.
+fn diagram(model: &dyn AnyModel) -> Result<Diagram> {
+    let (scenario, goal) = match model.picture() {
+        Some((scenario, goal)) => (scenario, Some(goal)),
+        None => (model.first_for(Engine::Explore)?.name, None),
+    };
+    let title = format!("{} {scenario}", model.name());
+    let request = request(scenario);
+    let mut goals = model.describe(&request)?.goals.into_iter();
+    let (goal, description) = goals
+        .rfind(|(name, _)| goal.is_none_or(|goal| goal == name))
+        .ok_or_else(|| format!("`{title}` has no goal to draw"))?;
+    let limits = Limits { threads: cores(), ..Limits::default() };
+    let file = model.run_to(&request, &goal, &limits, &mut NoObserver)?;
+    let svg = model.to_svg(&file, &title)?;
+    Ok(Diagram { scenario: scenario.to_string(), goal, description, svg })
 }
 
 /// Returns the page that lists the models.
-pub(crate) fn index(catalog: &Catalog, dir: &str, program: &str) -> String {
-    let mut text = format!(
+fn index(catalog: &Catalog) -> String {
+    let mut text = String::from(
         "# Models\n\nEach model is a protocol with invariants, scenarios and known bugs. \
-         `{program} check MODEL` checks it, or names the feature that your build lacks. \
-         `{program} list --markdown` generates these pages.\n\n\
-         | model | protocol | known bugs |\n|---|---|--:|\n"
+         `splitbrain check MODEL` checks it, or names the feature that your build lacks. \
+         `cargo xtask goldens models` generates these pages.\n\n\
+         | model | protocol | known bugs |\n|---|---|--:|\n",
     );
     for model in catalog.models() {
         let (name, bugs) = (model.name(), model.bugs().len());
-        let _ = writeln!(text, "| [{name}]({dir}/{name}.md) | {} | {bugs} |", summary(model));
+        let _ = writeln!(text, "| [{name}](models/{name}.md) | {} | {bugs} |", summary(model));
     }
     text
 }
 
 /// Returns the page of one model.
-pub(crate) fn model(
+fn page(
     catalog: &Catalog,
     model: &dyn AnyModel,
     systems: &[SystemReport],
     diagram: &Diagram,
-    program: &str,
 ) -> String {
     let name = model.name();
-    let command = |command| Command::new(program, command).name(name);
-    let Diagram { scenario, goal, description } = diagram;
+    let Diagram { scenario, goal, description, .. } = diagram;
     let mut text = format!(
         "# {name}\n\n{}\n\n*{}*\n\n\
-         `{}` lists the scenarios, parameters, goals, sources of bugs, and what is not modelled.\n\n\
-         ![A trace to the goal {goal}]({name}.svg)\n\n*{description}* `{}`\n\n",
+         `splitbrain show {name}` lists the scenarios, parameters, goals, sources of bugs, and what is not modelled.\n\n\
+         ![A trace to the goal {goal}]({name}.svg)\n\n*{description}* \
+         `splitbrain reach {name} {} --scenario {scenario}`\n\n",
         model.about(),
         model.source(),
-        command("show"),
-        command("reach").name(goal).option("scenario", scenario),
+        shell::word(goal),
     );
     let prose = prose(model.prose(), &|path| link_target(catalog, name, path));
     if !prose.is_empty() {
@@ -59,8 +107,8 @@ pub(crate) fn model(
     let _ = write!(
         text,
         "## Invariants and known bugs\n\n\
-         Each bug is listed under the invariant that it violates. `{} --bug NAME` finds it.\n\n",
-        command("check")
+         Each bug is listed under the invariant that it violates. \
+         `splitbrain check {name} --bug NAME` finds it.\n\n"
     );
     invariants(&mut text, model, systems);
     text
@@ -143,7 +191,22 @@ fn resolve_links(line: &str, target: &dyn Fn(&str) -> Option<String>) -> String 
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
     use super::*;
+    use crate::REPOSITORY;
+
+    #[test]
+    fn the_model_pages_are_current() {
+        let repository = Path::new(REPOSITORY);
+        let files = files().expect("the pages");
+        for (path, text) in &files {
+            let committed = fs::read_to_string(repository.join(path)).unwrap_or_default();
+            assert_eq!(*text, committed, "{path}: `cargo xtask goldens models` writes it");
+        }
+        let committed = fs::read_dir(repository.join("docs/models")).expect("a folder").count();
+        assert_eq!(committed + 1, files.len(), "docs/models has a file of no model");
+    }
 
     #[test]
     fn prose_ends_where_the_code_begins_and_links_only_to_pages() {
