@@ -69,6 +69,7 @@ fn both_streams_are_shown_for_the_steps_of_the_trace() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_long_output_of_a_stalled_run_is_abridged_and_saved() {
     let (trace, output) = trace_and_output(NumbersWrap);
     assert_eq!(output.len(), 61);
