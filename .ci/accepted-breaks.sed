@@ -1,5 +1,5 @@
 # The accepted breaks of programs that follow the docs of the latest release. `.ci/promise` and
-# `.ci/programs released` apply these edits to that release's code and commands, with `sed -Ez`.
+# `.ci/slow released` apply these edits to that release's code and commands, with `sed -Ez`.
 #
 # Each paragraph is one break. Its `Upgrade:` line must be in docs/upgrading.md, in the first
 # section there. Its edits do what that line tells a user to do.

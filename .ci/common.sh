@@ -21,21 +21,23 @@ side_target=$target/side
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 
-# These selections use the build of the engine that `cargo test` makes. `.ci/run builds` checks that.
-# The command line with every feature:
+# These selections use the build of the engine that `cargo test` makes.
 full=(--locked --features splitbrain-cli/full)
-# The packages that run services and programs, and searches on several machines. The last one only
+databases=(--locked --features splitbrain-tests/databases)
+# The packages that run services, programs, and searches on several machines. `splitbrain-tests` only
 # selects the engine's features.
 runtimes=(
     --locked --package={splitbrain-{async,cluster,histories,hosts,maelstrom,process},maelstrom-node,splitbrain-tests}
     # Optimising the tests of this package takes much longer than running them.
     --config profile.dev.package.splitbrain-async.opt-level=0
 )
+# Optimising the exercises with our answers takes many minutes, and only the labs gain by it.
+unoptimised_exercises=(--config profile.dev.package.exercises.opt-level=0)
 # The ignored tests that are not checks: a benchmark, and the two with which a
 # reader of the guide saves a file. Those of the playground have a stage that builds it.
 not_checks=(--skip={browser::playground::,a_million_operations,election::save_the_counterexample,jobs::find_and_save_the_bug})
 # Cargo only warns about a name that an earlier version lacks.
-unpublished=(--exclude=splitbrain-{workshop,schema,tests,gallery} --exclude={exercises,check-raft,maelstrom-node,test-support})
+unpublished=(--exclude=splitbrain-{workshop,schema,tests,gallery} --exclude={exercises,check-raft,maelstrom-node,test-support,xtask})
 
 fail() {
     printf '%s\n' "$@" >&2
@@ -91,6 +93,11 @@ engine_dependencies() { # cargo arguments
     cargo tree "$@" --no-dedupe --prefix depth --format ' {p} {f}' | sed 's/ (\*)$//' |
         awk '$1 <= depth { depth = 0 } $2 == "splitbrain" { depth = $1 } depth { $1 = ""; print }' |
         grep -v '^ test-support ' | sort -u
+}
+
+assert_shares_engine() { # cargo arguments
+    diff <(engine_dependencies --locked) <(engine_dependencies "$@") ||
+        fail "\`$*\` selects other features than \`cargo test\`, so the engine is compiled twice; see tests/Cargo.toml"
 }
 
 # Some toolchains come without these two.
@@ -172,6 +179,7 @@ run_tier() { # stages...
 
 main() { # --list, or a tier and optionally --from STAGE, or stages...
     local tier stage stages=("$@")
+    [ $# -gt 0 ] || fail "usage: $script [--list | TIER [--from STAGE] | STAGE...]"
     if [ "$*" = --list ]; then
         for tier in "${tiers[@]}"; do
             echo "$tier:"

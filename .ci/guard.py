@@ -45,7 +45,7 @@ FOR_ALL_BUGS = 3.0
 INTRODUCTION = f"""\
 # How soon simulation finds each bug, and how far it shrinks it
 
-`.ci/programs guard` compares the current code with this table, which `.ci/guard.py PROGRAM --record` writes.
+`.ci/slow guard` compares the current code with this table, which `.ci/guard.py PROGRAM --record` writes.
 The figures are counts, so they do not depend on the machine, except in rows with an interrupted simulation.
 
 - **seeds**: the number of simulations. There are at least {MIN_SEEDS}, and up to {MAX_SEEDS} until they have taken {ENOUGH_STEPS:,} steps.

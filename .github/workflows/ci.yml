@@ -69,8 +69,8 @@ jobs:
       - uses: actions/cache@v6
         with:
           path: target/tools/semver
-          key: semver-checks-${{ hashFiles('.ci/programs') }}
-      - run: .ci/programs semver
+          key: semver-checks-${{ hashFiles('.ci/slow') }}
+      - run: .ci/slow semver
 
   playground:
     runs-on: ubuntu-24.04
@@ -79,7 +79,7 @@ jobs:
       - uses: actions/checkout@v7
       - uses: mamba-org/setup-micromamba@v3
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
-      - run: .ci/programs playground
+      - run: .ci/slow playground
       - uses: actions/upload-pages-artifact@v5
         with:
           path: target/site
@@ -170,4 +170,4 @@ jobs:
       - uses: Swatinem/rust-cache@v2
         with:
           key: ${{ matrix.stages }}
-      - run: .ci/programs ${{ matrix.stages }}
+      - run: .ci/slow ${{ matrix.stages }}

@@ -46,12 +46,12 @@ const GOLDENS: &[Golden] = &[
     Golden {
         name: "charts",
         files: "docs/charts/",
-        write: || run(&["cargo test --test units plan::figures", "cargo test --test all charts"]),
+        write: || run(&["cargo test --features thorough --test units plan::figures", "cargo test --test all charts"]),
     },
     Golden {
         name: "diagrams",
         files: "src/explain/goldens/",
-        write: || run(&["cargo test --test units explain"]),
+        write: || run(&["cargo test --features thorough --test units explain"]),
     },
     Golden {
         name: "examples",
@@ -77,8 +77,8 @@ const GOLDENS: &[Golden] = &[
             run(&[
                 "cargo test --features thorough",
                 "cargo test --features thorough --test thorough -- --ignored",
-                "cargo test --test all --test quick -- --ignored --skip a_million_operations \
-                 --skip save_the_counterexample --skip find_and_save",
+                "cargo test --test all --test quick --test invariants -- --ignored \
+                 --skip a_million_operations --skip save_the_counterexample --skip find_and_save",
                 "cargo test -p splitbrain-async -p splitbrain-process",
                 "cargo test -p splitbrain-hosts -p splitbrain-workshop",
                 "cargo test -p exercises --features lesson-answers --test answers lessons:: \

@@ -93,6 +93,7 @@ fn a_streamed_file_has_the_result_of_its_text_unless_it_changes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_window_agrees_with_the_end_of_the_whole_view() {
     let (play, codes) = player(35);
     let effects = |step: &PossibleStep| (step.code.clone(), step.effect.moment.changes.clone());

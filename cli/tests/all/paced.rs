@@ -38,6 +38,7 @@ fn the_sampler_selects_the_runs_that_are_counted() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn figure_8_is_found_within_a_hundred_runs_and_repeated_by_its_number() {
     let dir = tempdir().expect("a folder");
     let found = report(dir.path(), "raft --bug commit-old-term --runs 100");

@@ -232,6 +232,7 @@ fn a_running_cluster_with_any_bug_saves_what_it_shows() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_simulated_run_that_stalls_saves_its_plan() {
     let catalog = catalog();
     let model = catalog.model("raft").expect("a model");

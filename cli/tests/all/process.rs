@@ -45,6 +45,7 @@ fn closed_stdout_is_not_an_error() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_check_starts_after_the_pipe_is_closed() {
     let mut child = binary("check lock --runs 20 --threads 1").spawn().expect("it runs");
     let mut first = [0; 1];

@@ -134,6 +134,7 @@ fn a_refusal_names_its_cause() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_error_quotes_little_of_a_long_word() {
     let (word, file) = ("a".repeat(200_000), counterexample());
     let with_word = |field: &str| {

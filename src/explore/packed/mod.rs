@@ -114,7 +114,7 @@ fn explore_once(
 ) -> Result<Exploration, ExploreError> {
     if limits.reference && limits.fingerprint.is_some() {
         let reason = "the reference search compares whole states and has no fingerprints: use only \
-                      one of --reference and --fingerprint (Limits::reference, Limits::fingerprint)";
+                      one of Limits::reference and Limits::fingerprint";
         return Err(InvalidOptions(reason.to_string()).into());
     }
     if limits.reference || scenario.has_outline() {

@@ -8,7 +8,7 @@ use test_support::files::file_names;
 
 use crate::REPOSITORY;
 
-/// The files that the manual quotes. `.ci/run` or `.ci/programs` compiles each, with its doctests.
+/// The files that the manual quotes. `.ci/run` or `.ci/slow` compiles each, with its doctests.
 const SOURCES: &[&str] = &[
     "async/examples/tickets.rs",
     "async/src/real.rs",

@@ -10,7 +10,7 @@ use super::{Browser, FILE, IS_VIOLATED, SPLITBRAIN, Server};
 use crate::page_requests::figure_8_without;
 
 #[test]
-#[ignore = "needs Chromium; `.ci/run thorough` runs it"]
+#[ignore = "needs Chromium; `.ci/run page` runs it"]
 fn a_damaged_file_says_so_and_ticks_nothing() {
     let mut browser = Browser::start();
     let server = Server::start(FILE);
@@ -44,7 +44,7 @@ fn a_damaged_file_says_so_and_ticks_nothing() {
 }
 
 #[test]
-#[ignore = "needs Chromium; `.ci/run thorough` runs it"]
+#[ignore = "needs Chromium; `.ci/run page` runs it"]
 fn the_bug_can_be_turned_off_by_a_button_or_at_the_end_of_the_address() {
     let mut browser = Browser::start();
     let server = Server::start(FILE);
@@ -84,7 +84,7 @@ fn the_bug_can_be_turned_off_by_a_button_or_at_the_end_of_the_address() {
 }
 
 #[test]
-#[ignore = "needs Chromium; `.ci/run thorough` runs it"]
+#[ignore = "needs Chromium; `.ci/run page` runs it"]
 fn a_view_is_not_used_before_it_is_drawn() {
     let mut browser = Browser::start();
     let server = Server::start("raft");
@@ -114,7 +114,7 @@ fn a_view_is_not_used_before_it_is_drawn() {
 }
 
 #[test]
-#[ignore = "needs Chromium; `.ci/run thorough` runs it"]
+#[ignore = "needs Chromium; `.ci/run page` runs it"]
 fn the_address_follows_a_run_within_the_limits_of_safari() {
     // Safari allows 100 changes in 30 s.
     const COUNT: &str = "(replace => { window.changes = [];
@@ -150,7 +150,7 @@ fn the_address_follows_a_run_within_the_limits_of_safari() {
 }
 
 #[test]
-#[ignore = "needs Chromium; `.ci/run thorough` runs it"]
+#[ignore = "needs Chromium; `.ci/run page` runs it"]
 fn space_never_presses_the_button_that_was_last_clicked() {
     let mut browser = Browser::start();
     let server = Server::start(FILE);
@@ -180,7 +180,7 @@ fn space_never_presses_the_button_that_was_last_clicked() {
 }
 
 #[test]
-#[ignore = "needs Chromium; `.ci/run thorough` runs it"]
+#[ignore = "needs Chromium; `.ci/run page` runs it"]
 fn a_violation_stays_and_a_phone_shows_the_names_of_nodes() {
     let mut browser = Browser::start();
     let server = Server::start("counterexamples/lock-clock-skew.json");

@@ -36,7 +36,7 @@ fn open_at_end(browser: &mut Browser, name: &str) -> Server {
 }
 
 #[test]
-#[ignore = "needs Chromium; `.ci/run thorough` runs it"]
+#[ignore = "needs Chromium; `.ci/run page` runs it"]
 fn saved_traces_show_their_logs_messages_and_loops() {
     let mut browser = Browser::start();
     let _server = open_at_end(&mut browser, "raft-commit-old-term");
@@ -126,7 +126,7 @@ const LOW_CONTRAST: &str = "(() => {
 })()";
 
 #[test]
-#[ignore = "needs Chromium; `.ci/run thorough` runs it"]
+#[ignore = "needs Chromium; `.ci/run page` runs it"]
 fn large_trace_has_no_overflow_or_low_contrast() {
     let mut browser = Browser::start();
     let server = Server::start("raft --scenario election --nodes 5");

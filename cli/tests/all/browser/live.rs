@@ -32,7 +32,7 @@ pub(super) fn assert_replays(file: &Path, expected: &str) {
 }
 
 #[test]
-#[ignore = "needs Chromium; `.ci/run thorough` runs it"]
+#[ignore = "needs Chromium; `.ci/run page` runs it"]
 fn an_isolated_leader_is_replaced_and_the_saved_run_replays() {
     let mut browser = Browser::start();
     let server = Server::start("raft");
@@ -84,7 +84,7 @@ fn an_isolated_leader_is_replaced_and_the_saved_run_replays() {
 }
 
 #[test]
-#[ignore = "needs Chromium; `.ci/run thorough` runs it"]
+#[ignore = "needs Chromium; `.ci/run page` runs it"]
 fn the_write_of_a_paused_holder_is_accepted_only_without_fencing() {
     let mut browser = Browser::start();
     for bug in ["", " --bug no-fencing"] {
@@ -126,7 +126,7 @@ fn the_write_of_a_paused_holder_is_accepted_only_without_fencing() {
 }
 
 #[test]
-#[ignore = "needs Chromium; `.ci/run thorough` runs it"]
+#[ignore = "needs Chromium; `.ci/run page` runs it"]
 fn a_simulation_prints_the_command_that_shows_its_run() {
     let mut browser = Browser::start();
     let plan = browser.dir.path().join("plan.toml");
@@ -158,7 +158,7 @@ fn a_simulation_prints_the_command_that_shows_its_run() {
 }
 
 #[test]
-#[ignore = "needs Chromium; `.ci/run thorough` runs it"]
+#[ignore = "needs Chromium; `.ci/run page` runs it"]
 fn a_saved_trace_fits_a_phone_and_runs_on_without_its_bug() {
     let mut browser = Browser::start();
     let server = Server::start(&format!("{FILE} --without-bug"));

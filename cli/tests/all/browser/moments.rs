@@ -33,7 +33,7 @@ impl Browser {
 }
 
 #[test]
-#[ignore = "needs Chromium; `.ci/run thorough` runs it"]
+#[ignore = "needs Chromium; `.ci/run page` runs it"]
 fn the_stage_claims_no_failure_that_its_run_does_not_have() {
     let mut browser = Browser::start();
     let server = Server::start("lock --bug never-expires");
@@ -55,7 +55,7 @@ fn the_stage_claims_no_failure_that_its_run_does_not_have() {
 }
 
 #[test]
-#[ignore = "needs Chromium; `.ci/run thorough` runs it"]
+#[ignore = "needs Chromium; `.ci/run page` runs it"]
 fn a_run_keeps_the_setup_of_its_scenario() {
     let mut browser = Browser::start();
     let server = Server::start("raft --scenario figure-8");
@@ -69,7 +69,7 @@ fn a_run_keeps_the_setup_of_its_scenario() {
 }
 
 #[test]
-#[ignore = "needs Chromium; `.ci/run thorough` runs it"]
+#[ignore = "needs Chromium; `.ci/run page` runs it"]
 fn the_stage_says_what_the_protocol_waits_for() {
     let mut browser = Browser::start();
     let server = Server::start("chain");
@@ -104,7 +104,7 @@ fn the_stage_says_what_the_protocol_waits_for() {
 
 #[cfg(feature = "databases")]
 #[test]
-#[ignore = "needs Chromium; `.ci/programs features` runs it"]
+#[ignore = "needs Chromium; `.ci/run page` runs it"]
 fn the_reader_sends_the_messages_of_a_byzantine_node() {
     let mut browser = Browser::start();
     let server = Server::start("byzantine_broadcast");
@@ -118,7 +118,7 @@ fn the_reader_sends_the_messages_of_a_byzantine_node() {
 }
 
 #[test]
-#[ignore = "needs Chromium; `.ci/run thorough` runs it"]
+#[ignore = "needs Chromium; `.ci/run page` runs it"]
 fn long_logs_show_where_they_diverge_and_key_moments_take_their_time() {
     const HOLDS: &str = "stageWait(at, 2000) >= 2500 && document.querySelector('.actor.featured')";
     let mut browser = Browser::start();
@@ -165,7 +165,7 @@ fn long_logs_show_where_they_diverge_and_key_moments_take_their_time() {
 }
 
 #[test]
-#[ignore = "needs Chromium; `.ci/run thorough` runs it"]
+#[ignore = "needs Chromium; `.ci/run page` runs it"]
 fn no_table_overflows_or_shows_a_rust_value() {
     let mut browser = Browser::start();
     let server = Server::start("raft");
@@ -190,7 +190,7 @@ fn no_table_overflows_or_shows_a_rust_value() {
 }
 
 #[test]
-#[ignore = "needs Chromium; `.ci/run thorough` runs it"]
+#[ignore = "needs Chromium; `.ci/run page` runs it"]
 fn the_controls_of_the_stage_forgive() {
     let mut browser = Browser::start();
     let server = Server::start("raft");

@@ -1,4 +1,4 @@
-//! The playground, whose file `PLAYGROUND` names. `.ci/programs playground` builds it.
+//! The playground, whose file `PLAYGROUND` names. `.ci/slow playground` builds it.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -52,13 +52,13 @@ impl Browser {
 }
 
 #[test]
-#[ignore = "needs the browser and the built file; `.ci/programs playground` runs it"]
+#[ignore = "needs the browser and the built file; `.ci/slow playground` runs it"]
 fn the_worker_answers_like_the_server_in_chromium() {
     compare_with_the_server(Browser::offline_chromium());
 }
 
 #[test]
-#[ignore = "needs the browser and the built file; `.ci/programs playground` runs it"]
+#[ignore = "needs the browser and the built file; `.ci/slow playground` runs it"]
 fn the_worker_answers_like_the_server_in_firefox() {
     compare_with_the_server(Browser::firefox());
 }
@@ -111,13 +111,13 @@ fn compare_with_the_server(mut browser: Browser) {
 }
 
 #[test]
-#[ignore = "needs the browser and the built file; `.ci/programs playground` runs it"]
+#[ignore = "needs the browser and the built file; `.ci/slow playground` runs it"]
 fn a_student_breaks_raft_offline_in_chromium() {
     break_raft(Browser::offline_chromium());
 }
 
 #[test]
-#[ignore = "needs the browser and the built file; `.ci/programs playground` runs it"]
+#[ignore = "needs the browser and the built file; `.ci/slow playground` runs it"]
 fn a_student_breaks_raft_offline_in_firefox() {
     break_raft(Browser::firefox());
 }

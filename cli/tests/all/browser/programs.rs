@@ -57,7 +57,7 @@ impl RuntimeHooks<Exchange> for Exchange {
 }
 
 #[test]
-#[ignore = "needs Chromium; `.ci/run thorough` runs it"]
+#[ignore = "needs Chromium; `.ci/run page` runs it"]
 fn programs_open_as_a_timeline() {
     let mut browser = Browser::start();
     let scenario = Scenario::new("exchange", Exchange, 3).names(&["n1", "n2", "unused"]);

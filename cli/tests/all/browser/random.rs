@@ -120,7 +120,7 @@ impl Browser {
 }
 
 #[test]
-#[ignore = "needs Chromium; `.ci/run thorough` runs it"]
+#[ignore = "needs Chromium; `.ci/run page` runs it"]
 fn the_page_equals_a_fresh_load_of_its_address_after_random_input() {
     let mut browser = Browser::start();
     let rounds = effort::by_size(10, 10, 100);

@@ -10,7 +10,7 @@ use super::{Browser, IS_VIOLATED, Server, button};
 const LARGE: &str = "raft --scenario deep --nodes 5";
 
 #[test]
-#[ignore = "needs Chromium; `.ci/run thorough` runs it"]
+#[ignore = "needs Chromium; `.ci/run page` runs it"]
 fn there_is_one_search_and_it_can_always_be_cancelled() {
     let mut browser = Browser::in_real_time();
     let server = Server::start(LARGE);
@@ -42,7 +42,7 @@ fn there_is_one_search_and_it_can_always_be_cancelled() {
 }
 
 #[test]
-#[ignore = "needs Chromium; `.ci/run thorough` runs it"]
+#[ignore = "needs Chromium; `.ci/run page` runs it"]
 fn an_answer_covers_no_control_and_offers_the_failure_in_its_way() {
     const COVERED: &str =
         "[...document.querySelectorAll('header :is(button, select), #player button')]
@@ -87,7 +87,7 @@ fn an_answer_covers_no_control_and_offers_the_failure_in_its_way() {
 }
 
 #[test]
-#[ignore = "needs Chromium; `.ci/run thorough` runs it"]
+#[ignore = "needs Chromium; `.ci/run page` runs it"]
 fn a_found_failure_of_liveness_has_a_link() {
     let mut browser = Browser::start();
     let server = Server::start("raft --bug candidate-never-retries");

@@ -34,7 +34,7 @@ impl Browser {
 }
 
 #[test]
-#[ignore = "needs Chromium; `.ci/run thorough` runs it"]
+#[ignore = "needs Chromium; `.ci/run page` runs it"]
 fn seven_servers_fit_and_a_split_is_seen_to_lose_messages() {
     let mut browser = Browser::start();
     let server = Server::start("raft");
@@ -66,7 +66,7 @@ fn seven_servers_fit_and_a_split_is_seen_to_lose_messages() {
 }
 
 #[test]
-#[ignore = "needs Chromium; `.ci/run thorough` runs it"]
+#[ignore = "needs Chromium; `.ci/run page` runs it"]
 fn timers_run_out_and_a_message_can_be_lost() {
     let mut browser = Browser::start();
     let server = Server::start("raft");
@@ -84,7 +84,7 @@ fn timers_run_out_and_a_message_can_be_lost() {
 }
 
 #[test]
-#[ignore = "needs Chromium; `.ci/run thorough` runs it"]
+#[ignore = "needs Chromium; `.ci/run page` runs it"]
 fn a_violation_marks_its_nodes_and_names_the_bug() {
     let mut browser = Browser::start();
     let server = Server::start(FILE);

@@ -30,7 +30,7 @@ impl Protocol for Relay {
 }
 
 #[test]
-#[ignore = "needs Chromium; `.ci/run thorough` runs it"]
+#[ignore = "needs Chromium; `.ci/run page` runs it"]
 fn strings_are_shown_unchanged() {
     let mut browser = Browser::start();
     let texts = [

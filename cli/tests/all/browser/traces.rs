@@ -6,7 +6,7 @@ use super::{Browser, FILE, IS_VIOLATED, Server};
 use crate::{binary, decode};
 
 #[test]
-#[ignore = "needs Chromium; `.ci/run thorough` runs it"]
+#[ignore = "needs Chromium; `.ci/run page` runs it"]
 fn a_holder_is_marked_only_until_its_lease_ends() {
     let mut browser = Browser::start();
     for (bug, holders) in [("no-fencing", 1), ("clock-skew", 2)] {
@@ -22,7 +22,7 @@ fn a_holder_is_marked_only_until_its_lease_ends() {
 }
 
 #[test]
-#[ignore = "needs Chromium; `.ci/run thorough` runs it"]
+#[ignore = "needs Chromium; `.ci/run page` runs it"]
 fn keyboard_navigation_works() {
     let mut browser = Browser::start();
     let server = Server::start("raft --scenario election");
@@ -55,7 +55,7 @@ fn keyboard_navigation_works() {
 }
 
 #[test]
-#[ignore = "needs Chromium; `.ci/run thorough` runs it"]
+#[ignore = "needs Chromium; `.ci/run page` runs it"]
 fn links_files_and_recordings_round_trip() {
     let mut browser = Browser::start();
     let server = Server::start(FILE);
@@ -98,7 +98,7 @@ fn links_files_and_recordings_round_trip() {
 }
 
 #[test]
-#[ignore = "needs Chromium; `.ci/run thorough` runs it"]
+#[ignore = "needs Chromium; `.ci/run page` runs it"]
 fn recovery_violation_shows_its_cycle() {
     let mut browser = Browser::start();
     let server = Server::start("counterexamples/primary_backup-transfer-once.json");
@@ -137,7 +137,7 @@ fn recovery_violation_shows_its_cycle() {
 }
 
 #[test]
-#[ignore = "needs Chromium; `.ci/run thorough` runs it"]
+#[ignore = "needs Chromium; `.ci/run page` runs it"]
 fn stale_link_replays_its_valid_prefix() {
     let mut browser = Browser::start();
     let server = Server::start("raft --scenario election");

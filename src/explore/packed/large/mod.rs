@@ -51,7 +51,7 @@ pub(crate) fn explore(
 ) -> Result<Exploration, ExploreError> {
     scenario.validate()?;
     let obstacles = [
-        (limits.reference, "the reference search (--reference) keeps whole states"),
+        (limits.reference, "the reference search keeps whole states"),
         (limits.fingerprint.is_some(), "--fingerprint keeps only fingerprints"),
         (transition_search::supports(scenario, limits), "a transition system keeps whole states"),
         (

@@ -30,11 +30,13 @@ use super::courier::{Courier, Settings};
 use super::features::{Network, Ring, System, VIEWS};
 
 #[test]
+#[ignore = "slow"]
 fn a_finding_reproduces_and_has_only_allowed_faults() {
     check_cases(Law::Reproduces);
 }
 
 #[test]
+#[ignore = "slow"]
 fn assert_fixed_rejects_the_bug_and_does_not_accuse_the_repair() {
     check_cases(Law::JudgesFixes);
 }
@@ -55,6 +57,7 @@ fn a_check_does_not_pass_if_one_of_its_runs_fails_alone() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn assert_fixed_rejects_what_the_default_check_refutes() {
     let law = || check_cases(Law::HasOneJudge);
     let Some((code, printed)) = in_child(&[("SPLITBRAIN_REFRESH", "1")], law) else { return };
@@ -62,6 +65,7 @@ fn assert_fixed_rejects_what_the_default_check_refutes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn warnings_change_no_result_and_their_traces_reproduce() {
     check_cases(Law::OnlyWarns);
 }

@@ -90,15 +90,16 @@ macro_rules! catalog_tests {
     (models, $suite:expr) => {
         $crate::catalog_tests!(@define models, $suite,
             every_model_has_the_same_states_in_both_searches
-            every_model_has_the_same_report_on_any_number_of_threads
+            #[ignore = "slow"] every_model_has_the_same_report_on_any_number_of_threads
             no_model_fails_in_three_runs
         );
     };
-    (@define $module:ident, $suite:expr, $($test:ident)*) => {
+    (@define $module:ident, $suite:expr, $($(#[$attribute:meta])* $test:ident)*) => {
         mod $module {
             use super::*;
             $(
                 #[test]
+                $(#[$attribute])*
                 fn $test() {
                     $crate::catalog::$module::$test(&$suite);
                 }
