@@ -6,7 +6,7 @@ on:
     tags: ["v*"]
   pull_request:
   schedule:
-    - cron: "0 3 * * 1"
+    - cron: "0 3 * * *"
   workflow_dispatch:
 
 permissions:
@@ -19,16 +19,6 @@ jobs:
   run:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
-    strategy:
-      fail-fast: false
-      matrix:
-        # The stages of one job share a build.
-        command:
-          - run format scripts lints plain docs
-          - run quick thorough
-          - run runtimes promise
-          - programs platforms
-          - programs more-cases
     steps:
       - uses: actions/checkout@v7
         with:
@@ -36,9 +26,7 @@ jobs:
       - uses: mamba-org/setup-micromamba@v3
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
       - uses: Swatinem/rust-cache@v2
-        with:
-          key: ${{ matrix.command }}
-      - run: .ci/${{ matrix.command }}
+      - run: .ci/run
 
   # The README's two commands, on the other systems.
   readme:
@@ -54,23 +42,6 @@ jobs:
       - uses: Swatinem/rust-cache@v2
       - run: cargo run --locked --bin check-raft
       - run: cargo test --locked --no-fail-fast
-
-  # Lists the changes of visible items for the changelog, and does not fail on them.
-  api:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 60
-    steps:
-      - uses: actions/checkout@v7
-        with:
-          fetch-depth: 0
-      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
-      - uses: Swatinem/rust-cache@v2
-      # Caches are saved in reverse order, so this one is saved before rust-cache prunes `target`.
-      - uses: actions/cache@v6
-        with:
-          path: target/tools/semver
-          key: semver-checks-${{ hashFiles('.ci/slow') }}
-      - run: .ci/slow semver
 
   playground:
     runs-on: ubuntu-24.04
@@ -123,7 +94,7 @@ jobs:
 
   # A job of its own, so that no build script has a token that can write.
   release:
-    needs: [run, readme, playground, package]
+    needs: [run, readme, playground, package, slow]
     runs-on: ubuntu-24.04
     permissions:
       contents: write
@@ -137,8 +108,9 @@ jobs:
           GH_REPO: ${{ github.repository }}
           GH_TOKEN: ${{ github.token }}
 
-  programs:
-    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+  # The nightly tier runs on the schedule. A tag or a manual start runs both tiers.
+  slow:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' || github.ref_type == 'tag'
     runs-on: ubuntu-24.04
     container:
       # The example servers come from Debian 12.
@@ -149,15 +121,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stages:
-          - packages starters schema workshop course features minimal
-          - msrv wine
-          - install full servers systems deep guard planted speed
-          - bugs deep-modes deep-sizes deep-random deep-tests
-          - mutants benchmarks
-          - runtimes workloads languages tokio
-          - projects adapters
-          - released
+        tier: ${{ fromJSON(github.event_name == 'schedule' && '["nightly"]' || '["nightly", "release"]') }}
     steps:
       - uses: actions/checkout@v7
         with:
@@ -169,5 +133,5 @@ jobs:
           apt-get install -y --no-install-recommends default-jdk-headless iproute2 nodejs procps python3-venv
       - uses: Swatinem/rust-cache@v2
         with:
-          key: ${{ matrix.stages }}
-      - run: .ci/slow ${{ matrix.stages }}
+          key: ${{ matrix.tier }}
+      - run: .ci/slow ${{ matrix.tier }}

@@ -46,7 +46,12 @@ const GOLDENS: &[Golden] = &[
     Golden {
         name: "charts",
         files: "docs/charts/",
-        write: || run(&["cargo test --features thorough --test units plan::figures", "cargo test --test all charts"]),
+        write: || {
+            run(&[
+                "cargo test --features thorough --test units plan::figures",
+                "cargo test --test all charts",
+            ])
+        },
     },
     Golden {
         name: "diagrams",

@@ -1,5 +1,6 @@
 //! Tests the manual: its Rust blocks, its links and its length.
 
+mod coverage;
 mod guide;
 
 use std::path::{Path, PathBuf};
@@ -8,7 +9,7 @@ use test_support::files::file_names;
 
 use crate::REPOSITORY;
 
-/// The files that the manual quotes. `.ci/run` or `.ci/slow` compiles each, with its doctests.
+/// The files that the manual quotes. `.ci/run` or `.ci/slow release` compiles each, with its doctests.
 const SOURCES: &[&str] = &[
     "async/examples/tickets.rs",
     "async/src/real.rs",

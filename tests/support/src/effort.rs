@@ -1,9 +1,9 @@
 //! The size of the tests, which the environment variable `TEST_SIZE` chooses when they run.
 //!
 //! - `quick`, the default, checks every feature and every model once, in small sizes.
-//! - `thorough` tries more cases. The test program `thorough` and `.ci/slow more-cases` use it.
+//! - `thorough` tries more cases. The test program `thorough` uses it.
 //! - `deep` also raises the size limits, and replaces samples with whole lists.
-//!   `.ci/slow` uses it.
+//!   `.ci/slow nightly` uses it.
 
 use std::path::PathBuf;
 
