@@ -142,6 +142,11 @@ use_oldest_rust() {
 # A stage is a function `TIER_NAME() { # description` of the calling script, whose array `tiers` has its tiers.
 script=.ci/$(basename "$0")
 
+# Prints the comment at the top of the script.
+usage() {
+    sed -nE '1d; /^#/!q; s/^# ?//p' "$script"
+}
+
 list_stages() { # tier
     sed -nE "s/^$1_([a-z-]+)\(\) \{ # /\1\t/p" "$script"
 }
@@ -156,7 +161,7 @@ tier_of() { # stage
             return
         fi
     done
-    fail "$script has no stage \`$1\`. These exist:" "$(main --list)"
+    fail "$script has no tier or stage \`$1\`." "" "$(usage)"
 }
 
 # Runs each stage in a process of its own, and continues after a failure.
@@ -179,11 +184,14 @@ run_tier() { # stages...
 
 main() { # --list, or a tier and optionally --from STAGE, or stages...
     local tier stage stages=("$@")
-    [ $# -gt 0 ] || fail "usage: $script [--list | TIER [--from STAGE] | STAGE...]"
-    if [ "$*" = --list ]; then
+    [ $# -gt 0 ] || fail "$(usage)"
+    if [[ $1 = -h || $1 = --help ]]; then
+        usage
+        return
+    elif [ "$*" = --list ]; then
         for tier in "${tiers[@]}"; do
             echo "$tier:"
-            list_stages "$tier" | sed 's/^/  /' | expand -t 16
+            list_stages "$tier" | sed 's/^/  /' | expand -t 18
         done
         return
     elif [[ " ${tiers[*]} " = *" $1 "* ]]; then
@@ -191,7 +199,7 @@ main() { # --list, or a tier and optionally --from STAGE, or stages...
         if [ $# -eq 1 ]; then
             run_tier "${stages[@]}"
         else
-            [[ $# -eq 3 && $2 = --from ]] || fail "usage: $script $1 [--from STAGE]"
+            [[ $# -eq 3 && $2 = --from ]] || fail "$(usage)"
             [[ " ${stages[*]} " = *" $3 "* ]] || fail "the tier \`$1\` has no stage \`$3\`. It has: ${stages[*]}"
             while [ "${stages[0]}" != "$3" ]; do
                 stages=("${stages[@]:1}")

@@ -1,8 +1,8 @@
 //! Answers to the lessons and the labs, and tests of the grader with them. The handout leaves this
 //! folder out.
 //!
-//! `cargo test -p exercises --features answers --test answers` runs the quick tests. Add
-//! `-- --include-ignored --skip program::main --test-threads 1` for all of them.
+//! `cargo test -p exercises --features answers --test answers` runs the quick tests, and
+//! `.ci/slow lessons labs` the others.
 
 #![cfg(feature = "answers")]
 
