@@ -27,7 +27,7 @@ databases=(--locked --features splitbrain-tests/databases)
 # The packages that run services, programs, and searches on several machines. `splitbrain-tests` only
 # selects the engine's features.
 runtimes=(
-    --locked --package={splitbrain-{async,cluster,histories,hosts,maelstrom,process},maelstrom-node,splitbrain-tests}
+    --locked --package={splitbrain-{async,cluster,hosts,maelstrom,process},maelstrom-node,splitbrain-tests}
     # Optimising the tests of this package takes much longer than running them.
     --config profile.dev.package.splitbrain-async.opt-level=0
 )
@@ -96,7 +96,8 @@ engine_dependencies() { # cargo arguments
 }
 
 assert_shares_engine() { # cargo arguments
-    diff <(engine_dependencies --locked) <(engine_dependencies "$@") ||
+    engine_dependencies --locked > "$scratch/features"
+    engine_dependencies "$@" | diff "$scratch/features" - ||
         fail "\`$*\` selects other features than \`cargo test\`, so the engine is compiled twice; see tests/Cargo.toml"
 }
 

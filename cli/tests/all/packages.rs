@@ -9,11 +9,38 @@ use serde_json::Value;
 use test_support::deadline::TimedCommand;
 use test_support::files::{entries, read_text, repository};
 
-fn packages() -> Vec<Value> {
+fn metadata() -> Value {
     let args = ["metadata", "--no-deps", "--offline", "--format-version", "1"];
     let output = Command::new(env!("CARGO")).args(args).output_in_time().expect("cargo runs");
-    let output: Value = serde_json::from_slice(&output.stdout).expect("JSON");
-    output["packages"].as_array().expect("packages").clone()
+    serde_json::from_slice(&output.stdout).expect("JSON")
+}
+
+fn packages() -> Vec<Value> {
+    metadata()["packages"].as_array().expect("packages").clone()
+}
+
+#[test]
+fn a_tier_names_every_test_program_that_cargo_test_leaves_out() {
+    let scripts =
+        [".ci/run", ".ci/slow"].map(|script| read_text(repository().join(script))).concat();
+    let words = Vec::from_iter(scripts.split_whitespace());
+    let default_members = metadata()["workspace_default_members"].take();
+
+    let mut unnamed = Vec::new();
+    for package in packages() {
+        let is_default = default_members.as_array().expect("members").contains(&package["id"]);
+        for target in package["targets"].as_array().expect("targets") {
+            let name = target["name"].as_str().expect("a name");
+            let is_left_out = !is_default || target["required-features"].is_array();
+            let is_named = words.windows(2).any(|pair| pair == ["--test", name]);
+            if target["kind"][0] == "test" && is_left_out && !is_named {
+                unnamed.push(name.to_string());
+            }
+        }
+    }
+    unnamed.sort();
+    // The stage `starters` copies the starters into a crate of its own, and `lessons` fails until it is solved.
+    assert_eq!(unnamed, ["chain", "crdt", "fenced_lock", "lessons"]);
 }
 
 /// Cargo rebuilds a crate that gains a feature. Only the engine itself does.
