@@ -6,7 +6,8 @@ struct Row {
     /// Pages and folders, from the root of the repository.
     pages: Vec<String>,
     stages: Vec<String>,
-    /// The link to a test, or the reason why the gate has none.
+    /// A test and its file, or the reason why the gate has none. A link would put the file into
+    /// the release archive.
     last: String,
 }
 
@@ -63,8 +64,9 @@ fn every_row_names_stages_and_a_test_that_exist() {
         }
     }
     for row in gate {
-        let test = code_spans(&row.last).next().expect("the name of a test");
-        let file = from_root(inline_links(&row.last).next().expect("a link to its file"));
-        assert!(read(&file).contains(&format!("fn {test}(")), "{file} has no test `{test}`");
+        let [test, file] = code_spans(&row.last).collect::<Vec<_>>()[..] else {
+            panic!("this is not `TEST` in `FILE`: {}", row.last);
+        };
+        assert!(read(file).contains(&format!("fn {test}(")), "{file} has no test `{test}`");
     }
 }
