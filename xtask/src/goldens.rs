@@ -82,7 +82,7 @@ const GOLDENS: &[Golden] = &[
             run(&[
                 "cargo test --features thorough",
                 "cargo test --features thorough --test thorough -- --ignored",
-                "cargo test --test all --test quick --test invariants -- --ignored \
+                "cargo test --test all --test quick -- --ignored \
                  --skip a_million_operations --skip save_the_counterexample --skip find_and_save",
                 "cargo test -p splitbrain-async -p splitbrain-process",
                 "cargo test -p splitbrain-hosts -p splitbrain-workshop",

@@ -520,6 +520,7 @@ fn measure(operations: u64, wrong: bool) -> (f64, u64) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn one_wrong_read_is_found_among_ten_thousand_operations() {
     measure(10_000, false);
     measure(10_000, true);

@@ -283,6 +283,7 @@ pub(super) fn figure_8_without(step: usize) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_damaged_file_says_where_and_why_as_replay_does() {
     let catalog = catalog();
     let raft = catalog.model("raft").expect("a model");

@@ -131,6 +131,7 @@ fn a_search_that_cannot_end_gets_no_added_work() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_large_cluster_is_searched_briefly_and_then_simulated() {
     let mut scenario = draft(Counter { reports: false, ..ENDLESS });
     scenario.nodes = 250;

@@ -83,6 +83,7 @@ impl Observer for Threads {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_other_run_does_not_depend_on_the_threads() {
     let catalog = crate::catalog();
     // The first bug has enough other failures. The steps end the search for those of the second.

@@ -47,6 +47,7 @@ fn a_test_and_the_command_line_save_the_same_facts() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_result_of_a_check_does_not_depend_on_the_threads() {
     check_cases(Law::IgnoresThreads);
 }

@@ -43,11 +43,13 @@ fn short_pass<P: Saved>(scenario: &Scenario<P>) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_pass_of_a_controller_has_at_most_ten_lines() {
     pin(&short_pass(&controller::scenario()));
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_pass_of_a_saga_has_at_most_ten_lines() {
     pin(&short_pass(&saga::scenario()));
 }

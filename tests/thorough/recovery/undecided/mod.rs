@@ -188,6 +188,7 @@ fn a_deadline_that_only_a_goal_needs_is_reported() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_knockout_that_hangs_says_which_property_probably_needs_it() {
     let checked = scheduler::scenario(3.s()).check_using(&options().knockouts());
     checked.assert_no_violation();

@@ -271,7 +271,6 @@ fn fingerprint<S: Specification>(
 
 /// Optimisations of the search must not change these values.
 #[test]
-#[ignore = "slow"]
 fn search_results_are_stable() {
     let register = fingerprint(&Register::new(0), reads_and_writes(3), |output| match output {
         RegisterOutput::Holds(value) => Some(RegisterOutput::Holds((value + 1) % 3)),

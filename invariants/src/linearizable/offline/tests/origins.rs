@@ -76,7 +76,6 @@ fn letter(at: usize) -> String {
 }
 
 #[test]
-#[ignore = "slow"]
 fn origins_agree_with_search() {
     use DocumentOperation::{Append, Delete, Read, Write};
     // A random subset of the first letters, possibly reversed.
@@ -194,7 +193,6 @@ fn fifty_concurrent_appenders_need_few_states() {
 }
 
 #[test]
-#[ignore = "slow"]
 fn hard_key_does_not_block_others() {
     use RegisterOperation::{Read, Write};
     type Store = Keyed<char, Register<u8>>;

@@ -172,7 +172,6 @@ fn sums_with_timeouts_agree_with_brute_force() {
 }
 
 #[test]
-#[ignore = "slow"]
 fn other_objects_with_timeouts_agree_with_brute_force() {
     let (initial, operations, _) = lock();
     compare(&initial, &operations, |_| false);
