@@ -11,7 +11,9 @@ use test_support::files::{entries, read_text, repository};
 
 fn metadata() -> Value {
     let args = ["metadata", "--no-deps", "--offline", "--format-version", "1"];
-    let output = Command::new(env!("CARGO")).args(args).output_in_time().expect("cargo runs");
+    // In the folder of a package, only that would be a default member.
+    let output = Command::new(env!("CARGO")).args(args).current_dir(repository()).output_in_time();
+    let output = output.expect("cargo runs");
     serde_json::from_slice(&output.stdout).expect("JSON")
 }
 

@@ -185,9 +185,9 @@ fn the_first_answer_for_a_draft_names_a_missed_goal() {
 #[test]
 fn a_small_sample_continues_until_it_reaches_a_rare_goal() {
     let lucky = Goal::<Ticker>::nodes("rare", "It is rare.", |_, nodes| nodes[A].state == 1 << 30);
-    let mut rare = ticker(Some(1 << 30), 10_000).goal(lucky);
+    let mut rare = ticker(Some(1 << 30), 5_000).goal(lucky);
     rare.invariants[0] = Invariant::node("count", "It is fixed.", |_, _, _| Ok(()));
-    line_with(&panic_message(|| rare.check_using(&budget(0.01)).assert_no_violation()), "`rare`");
+    line_with(&panic_message(|| rare.check_using(&budget(0.001)).assert_no_violation()), "`rare`");
 
     let folder = saved(&ticker(Some(1), 0).explore(), "count");
     assert_fixed_with(folder, &[rare], small().accept_sample());
