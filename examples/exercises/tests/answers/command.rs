@@ -43,6 +43,13 @@ fn only_a_correct_answer_passes_every_stage_and_exits_with_0() {
 }
 
 #[test]
+fn an_answer_that_passes_only_some_stages_is_not_solved() {
+    let graded = grade("three-tokens", None, "lesson_2 --json");
+    assert_eq!(result_of(&graded, "exercise"), "passed");
+    assert_eq!((graded.code, graded.json()["solved"].clone()), (1, false.into()));
+}
+
+#[test]
 fn a_failed_lesson_exits_with_1_and_saves_its_page() {
     let graded = exercises("lesson_3 --json --fail-fast");
     assert_eq!((graded.code, result_of(&graded, "roles")), (1, "skipped".into()));

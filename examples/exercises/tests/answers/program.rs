@@ -46,6 +46,17 @@ impl lesson_2::Fence for HighestToken {
     }
 }
 
+/// An answer to lesson 2 that is correct only for the three tokens of its first stage.
+#[data]
+struct ThreeTokens;
+
+impl lesson_2::Fence for ThreeTokens {
+    fn takes(memory: &mut u8, token: u8) -> bool {
+        *memory = token.min(3).max(*memory);
+        token >= *memory
+    }
+}
+
 fn course(solution: &str) -> Course {
     let course = Course::new(Catalog::new());
     match solution {
@@ -56,6 +67,7 @@ fn course(solution: &str) -> Course {
         "raft" | "raft-read-index" => course.lab::<Log, Raft>(),
         "paxos" => course.lab::<Log, Paxos<Log>>(),
         "highest-token" => Course::new(Catalog::new().with(lesson_2::exercise::<HighestToken>())),
+        "three-tokens" => Course::new(Catalog::new().with(lesson_2::exercise::<ThreeTokens>())),
         "endless-rule" => Course::new(Catalog::new().with(lesson_8::exercise::<EndlessRule>())),
         _ => panic!("there is no solution `{solution}`"),
     }
