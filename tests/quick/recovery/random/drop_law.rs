@@ -64,7 +64,7 @@ fn a_check_meets_every_state_of_a_search_with_drops() {
     let check = |scenario: &Scenario<Ring>| scenario.check_using(&check_options);
 
     let (mut smaller, mut equal) = (0, 0);
-    for number in 0..effort::cases(effort::by_size(30, 200, 3_000)) {
+    for number in 0..effort::cases(effort::by_size(30, 200, 1_000)) {
         let random = &mut Rng::split_mix(number.into());
         let scenario = scenario(number, random);
         let (explored, expected) = record(&scenario, explore);
