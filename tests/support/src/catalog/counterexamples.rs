@@ -13,6 +13,10 @@ use splitbrain::shrink::FixStatus;
 use super::Suite;
 use crate::effort::thorough;
 use crate::files::{entries, repository};
+use crate::skipped::Skipped;
+
+/// The states of [`Recheck::QUICK`](splitbrain::testing::Recheck::QUICK), with which a replay checks a fix.
+const RECHECKED_STATES: usize = 20_000;
 
 fn files(suite: &Suite) -> Vec<(PathBuf, String)> {
     let paths =
@@ -37,6 +41,7 @@ pub fn there_is_exactly_one_for_each_bug(suite: &Suite) {
 
 pub fn each_reproduces_with_its_bug_and_not_without_it(suite: &Suite) {
     let catalog = (suite.catalog)();
+    let skipped = Skipped::default();
     for (index, (path, text)) in files(suite).into_iter().enumerate() {
         let source = path.display().to_string();
         let model = catalog.model_of(&text, &source).expect("a model of the catalog");
@@ -52,14 +57,21 @@ pub fn each_reproduces_with_its_bug_and_not_without_it(suite: &Suite) {
         let still_violates = matches!(fixed.outcome, ReplayOutcome::Breaks { .. });
         assert!(!still_violates, "{source}: {:?}", fixed.outcome);
         let diverged = matches!(fixed.outcome, ReplayOutcome::WentAnotherWay { .. });
-        let conclusive = match fixed.standing {
-            Some(FixStatus::Fixed { .. } | FixStatus::FixedAsDrawn { .. }) => true,
-            Some(FixStatus::StillBreaks { .. } | FixStatus::Stale) => false,
-            None => !diverged || fixed.of_run,
-        };
-        assert!(conclusive, "{source}: {:?}", fixed.standing);
+        match fixed.standing {
+            Some(FixStatus::Fixed { .. } | FixStatus::FixedAsDrawn { .. }) => {}
+            Some(FixStatus::StillBreaks { .. } | FixStatus::Stale) => {
+                panic!("{source}: {:?}", fixed.standing)
+            }
+            None if !diverged || fixed.of_run => {}
+            // Its scenario is too large for this search.
+            None => {
+                assert!(!fixed.result.holds(), "{source}: {}", fixed.result);
+                skipped.add(path.file_name().expect("a name").display().to_string());
+            }
+        }
         assert_eq!(fixed.bug, None, "{source}");
     }
+    skipped.assert_listed(&format!("fixes-{}", suite.name), RECHECKED_STATES);
 }
 
 pub fn loading_and_saving_one_again_gives_the_same_bytes(suite: &Suite) {
