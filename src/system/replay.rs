@@ -278,9 +278,12 @@ pub(crate) fn exceeded_bounds(scenario: &AnyScenario, trace: &[AnyStep]) -> Vec<
     }
     bounds.extend(scenario.depth.filter(|max| rest.len() > *max as usize).map(|_| Bound::Depth));
     let mut exceeded = scenario.exploration_bounds();
-    exceeded.retain(|bound| {
-        matches!(bound, Assumption::Inputs { .. } | Assumption::SampledInputs { .. })
-            && !follows_scripts
+    // A run starts with the prefix, but shrinking may remove steps of it.
+    let keeps_prefix = scenario.prefix.as_ref().is_none_or(|(_, steps)| trace.starts_with(steps));
+    exceeded.retain(|bound| match bound {
+        Assumption::Inputs { .. } | Assumption::SampledInputs { .. } => !follows_scripts,
+        Assumption::Prefix { .. } => !keeps_prefix,
+        _ => false,
     });
     exceeded.extend(bounds.into_iter().map(|bound| scenario.assumption(bound)));
     exceeded

@@ -1,5 +1,7 @@
 //! Simulated runs start after the prefix of their scenario.
 
+use splitbrain::report::Assumption;
+
 use super::*;
 
 fn after_a_crash(refused: std::ops::Range<u32>) -> Scenario<Parser> {
@@ -16,6 +18,27 @@ fn after_a_prefix_a_tenth_of_the_strategy_panics() {
 fn that_is_no_fix() {
     let folder = keep("prefix", check(&after_a_crash(0..1000)), "no-panic");
     assert_rejected(&folder, after_a_crash(100..200));
+}
+
+#[test]
+fn a_trace_that_has_lost_the_prefix_in_shrinking_says_so() {
+    let lacks_prefix = |checked: &Checked<Parser>| {
+        let mut exceeded = checked.facts().exceeded_bounds.iter();
+        exceeded.any(|bound| matches!(bound, Assumption::Prefix { .. }))
+    };
+
+    let shrunk = check(&after_a_crash(100..200));
+    assert!(shrunk.assert_violates("no-panic").steps.iter().all(|step| step.act != Act::Crash));
+    assert!(lacks_prefix(&shrunk));
+
+    let needs_crash = Invariant::history("late", "", false, |has_crashed, observed| {
+        *has_crashed |= matches!(observed, Observed::Crash { node: NodeId(2), .. });
+        let is_refused = matches!(observed, Observed::Input { input: 100..200, .. });
+        require(!(*has_crashed && is_refused), "it comes after the crash")
+    });
+    let kept = check(&after_a_crash(0..0).invariant(needs_crash));
+    assert_eq!(kept.assert_violates("late").steps[0].act, Act::Crash);
+    assert!(!lacks_prefix(&kept));
 }
 
 /// Requires that the first thing to happen is the crash of n2.
