@@ -251,12 +251,13 @@ impl CheckReport {
             self.evidence = Evidence { violation, ..Evidence::default() };
             self.verdict = self.evidence.verdict_in(&scenario);
 
-            let (before, shrinking) = (file.steps_taken(), Shrinking::default());
-            self.counterexamples = vec![Finished { scenario, file, before, shrinking }];
-
             let note = "found by one of the short checks that follow a pass".to_string();
             let bounds = std::mem::take(&mut self.facts.bounds);
             self.facts = Facts { bounds, notes: vec![Note::Other(note)], ..Facts::default() };
+            explain_why_search_missed(&scenario, &file, &mut self.facts);
+
+            let (before, shrinking) = (file.steps_taken(), Shrinking::default());
+            self.counterexamples = vec![Finished { scenario, file, before, shrinking }];
         }
         self.warnings = warnings;
     }
