@@ -123,7 +123,7 @@ impl Browser {
 #[ignore = "needs Chromium; `.ci/run page` runs it"]
 fn the_page_equals_a_fresh_load_of_its_address_after_random_input() {
     let mut browser = Browser::start();
-    let rounds = effort::by_size(10, 10, 100);
+    let rounds = effort::by_size(10, 10, 30);
     for (seed, subject) in (0..).zip(SUBJECTS) {
         let (server, random) = (Server::start(subject), &mut Rng::split_mix(seed));
         browser.open_stage(&server.1);

@@ -1,6 +1,6 @@
 //! Compares the check of histories with many timeouts with brute force.
 
-use splitbrain_histories::objects::{HistoryVerdict, Options};
+use splitbrain_histories::objects::{HistoryVerdict, Object, Options};
 use test_support::random::Rng;
 
 use super::{checked, verdict};
@@ -73,6 +73,8 @@ fn history(has_refusals: bool, rng: &mut Rng) -> (String, Vec<Operation>) {
 #[test]
 fn dropping_unobserved_updates_keeps_the_verdict_and_its_operation() {
     let mut options = Options::default();
+    // A few histories have only reads, from which no object can be inferred.
+    options.object = Some(Object::Register);
     options.initial = splitbrain_histories::value("0").ok();
     options.fail_is_refusal = true;
     // Failed operations change no verdict, and make a history long enough for updates to be dropped.
