@@ -171,7 +171,8 @@ run_stages() { # stages...
     for stage; do
         printf '\n== %s %s (after %s s)\n' "$script" "$stage" "$SECONDS"
         result=passed
-        { time bash "$script" "$stage" 2>&1 | tee "$scratch/$stage.log"; } 2> "$scratch/$stage.time" || result=FAILED
+        # In this shell, the time would include a background job that ends meanwhile.
+        (time bash "$script" "$stage" 2>&1 | tee "$scratch/$stage.log") 2> "$scratch/$stage.time" || result=FAILED
         [ $result = passed ] || sed -n '/^---- .* stdout ----$/,/^test result:/p' "$scratch/$stage.log" >> "$scratch/failures"
         read -r wall user system < <(tail -n 1 "$scratch/$stage.time")
         printf '%s %5d s %5d CPU s  %s %s\n' "$result" "$wall" $((user + system)) "$script" "$stage" | tee -a "$scratch/results"
