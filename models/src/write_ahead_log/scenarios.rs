@@ -74,6 +74,7 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<WriteAheadLog>, Strin
             request.get("crashes") == 0 || request.get("restarts") > 0,
             invariants::eventually_written(),
         )
+        .assuming(request.crashed_nodes_restart(), &["written-in-the-end"], "the server restarts")
         .with_goals(goals(request)))
 }
 

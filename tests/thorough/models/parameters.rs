@@ -53,6 +53,7 @@ fn an_assumption_is_named_only_where_parameters_break_it() {
         ("election", "bully", ("synchrony", 0)),
         ("token_ring", "crash", ("restarts", 0)),
         ("two_phase_commit", "crash", ("restarts", 0)),
+        ("write_ahead_log", "again", ("crashes", 3)),
     ] {
         assert!(is_named(model, request(scenario, &[setting])), "{model}");
         assert!(!is_named(model, request(scenario, &[])), "{model}");
