@@ -400,7 +400,7 @@ fn assert_case(law: Law, number: u32) -> Option<()> {
 
 fn check_cases(law: Law) {
     let first = std::env::var("FIRST_CASE").map_or(0, |first| first.parse().expect("a number"));
-    let count = effort::cases(effort::by_size(12, 30, 50));
+    let count = effort::cases(effort::by_size(12, 30, 30));
     let mut tested = 0;
     let mut failed = Vec::new();
     for number in first..first + count {

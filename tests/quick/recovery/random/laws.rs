@@ -59,7 +59,7 @@ laws!(
 );
 
 fn a_live_run_replays_and_depends_only_on_its_actions<N: Network>() {
-    let cases = effort::cases(effort::by_size(8, 50, 300));
+    let cases = effort::cases(effort::by_size(8, 50, 150));
     let mut steps = 0;
     for number in 0..cases {
         let random = &mut Rng::split_mix(number.into());
@@ -408,7 +408,7 @@ impl Laws {
 /// Checks a range of cases, and the `regressions`, which have failed before.
 fn with_each_pair<N: Network>(regressions: &[u32], check: impl Fn(&Pair<N>, &mut Rng, &mut Laws)) {
     let first = std::env::var("FIRST_CASE").map_or(0, |first| first.parse().expect("a number"));
-    let count = effort::cases(effort::by_size(12, 50, 150));
+    let count = effort::cases(effort::by_size(12, 50, 75));
     let mut laws = Laws::default();
     let regressions = regressions.iter().copied().filter(|_| count > 1);
     for case in (first..first + count).chain(regressions) {

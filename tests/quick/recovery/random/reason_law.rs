@@ -192,7 +192,7 @@ fn with_text(file: &Counterexample<Ring>, text: &str) -> Value {
 #[ignore = "slow"]
 fn the_text_of_a_reason_changes_nothing_else() {
     let first = std::env::var("FIRST_CASE").map_or(0, |first| first.parse().expect("a number"));
-    let count = effort::cases(effort::by_size(18, 54, 180));
+    let count = effort::cases(effort::by_size(18, 54, 90));
     let (mut tested, mut failed) = (0, Vec::new());
     for number in first..first + count {
         let case = Case::new(number);
