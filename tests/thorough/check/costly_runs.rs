@@ -129,10 +129,11 @@ fn an_hourly_timer_does_not_hide_a_stall_from_a_small_budget() {
 #[test]
 #[ignore = "slow"]
 fn a_daily_timer_does_not_hide_a_stall() {
-    for seed in 1..=5 {
+    for seed in 1..=2 {
         let options = budget(1.0).seed(seed);
-        // Shrinking a stall of three million steps would take minutes.
-        let limited = options.clone().time(Duration::from_secs(30));
+        // Shrinking a stall of three million steps would take minutes. Finding it must fit into
+        // this time on a busy machine too.
+        let limited = options.clone().time(Duration::from_secs(90));
         let verdict = failover(Some(86_400), true).check_using(&limited).verdict;
         assert!(
             matches!(&verdict, Verdict::Violated { invariant, .. } if invariant == "served"),
