@@ -51,9 +51,9 @@ use crate::explore::liveness::separate_search::add_liveness;
 use crate::explore::transition_search::TransitionSearch;
 use crate::observer::Observer;
 use crate::protocol::{Protocol, Step};
+use crate::scenario::OrderUse;
 use crate::scenario::Scenario;
 use crate::scenario::facts::Reduction;
-use crate::scenario::recovery::OrderUse;
 use crate::scenario::verdict::{Evidence, Omission};
 use crate::system::replay::{Replay, prefix, replay};
 use crate::system::untyped::{AnyScenario, typed_steps};
@@ -111,7 +111,7 @@ fn explore_erased(
 
     let search = |observer: &mut dyn Observer| {
         timer_order::explore(scenario, limits, observer, &|scenario, limits, observer| {
-            let reduce = reduce && scenario.timer_order != OrderUse::Enforced;
+            let reduce = reduce && scenario.variant.timer_order != OrderUse::Enforced;
             run_best_search(scenario, limits, reduce, observer)
         })
     };

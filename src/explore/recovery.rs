@@ -14,10 +14,10 @@ use crate::protocol::cuts::Cuts;
 use crate::recovery::{
     Batching, Origin, OriginVisitor, Recovery, RecoveryResult, RecoverySize, UndecidedTrace,
 };
+use crate::scenario::OrderUse;
 use crate::scenario::Violation;
 use crate::scenario::audit::KnownViolation;
 use crate::scenario::facts::{RecoveryBound, StopReason, UndecidedRun};
-use crate::scenario::recovery::OrderUse;
 use crate::scenario::verdict::Omission;
 use crate::system::search_state::initial_monitors;
 use crate::system::untyped::{AnyInvariant, AnyScenario, AnyStep};
@@ -336,7 +336,7 @@ impl<'a, S: Search<'a>> Witnesses<'_, S> {
         cuts: Cuts,
     ) -> bool {
         let Witnesses { scenario, prefix, invariant, .. } = *self;
-        if scenario.timer_order != OrderUse::Ignored || !invariant.keeps_order() {
+        if scenario.variant.timer_order != OrderUse::Ignored || !invariant.keeps_order() {
             return false;
         }
         let trace = match (result, &*witness) {

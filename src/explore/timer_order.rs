@@ -7,8 +7,8 @@ use crate::explore::error::ExploreError;
 use crate::explore::{Exploration, Found, Limits};
 use crate::observer::Observer;
 use crate::scenario::InvariantKind;
+use crate::scenario::OrderUse;
 use crate::scenario::facts::Note;
-use crate::scenario::recovery::OrderUse;
 use crate::scenario::verdict::Omission;
 use crate::system::SearchState;
 use crate::system::untyped::AnyScenario;
@@ -24,11 +24,11 @@ pub(super) fn explore(
     observer: &mut dyn Observer,
     search: &SearchFn<'_>,
 ) -> Result<Exploration, ExploreError> {
-    if scenario.timer_order != OrderUse::Observed || !scenario.tracks_order() {
+    if scenario.variant.timer_order != OrderUse::Observed || !scenario.tracks_order() {
         return search(scenario, limits, observer);
     }
 
-    let mut unordered = AnyScenario { timer_order: OrderUse::Ignored, ..scenario.clone() };
+    let mut unordered = scenario.with_timer_order(OrderUse::Ignored);
     let mut limits = limits.clone();
     let mut decided = Vec::new();
     loop {
@@ -80,7 +80,7 @@ fn search_in_order(
     observer: &mut dyn Observer,
     search: &SearchFn<'_>,
 ) -> Result<Exploration, ExploreError> {
-    let mut ordered = AnyScenario { timer_order: OrderUse::Enforced, ..scenario.clone() };
+    let mut ordered = scenario.with_timer_order(OrderUse::Enforced);
     // A violation of `converges` may have hidden one of safety, and this search may never end.
     let kinds = names.iter().filter_map(|name| Some(scenario.find_invariant(name)?.kind()));
     let keeps_safety = kinds.into_iter().any(|kind| kind == InvariantKind::Converges);

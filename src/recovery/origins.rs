@@ -10,7 +10,7 @@ use crate::recovery::interned::{InFlightFate, InternedParts, Key, RecoveryAction
 use crate::recovery::tables::PairMap;
 use crate::recovery::timing::{NO_TIMERS, TimerChange, TimerSource};
 use crate::scenario::NodeBits;
-use crate::scenario::recovery::OrderUse;
+use crate::scenario::OrderUse;
 use crate::system::SearchState;
 use crate::system::timer_order::TimerOrder;
 use crate::system::untyped::{AnyWatch, AnyWorld, Value};
@@ -198,7 +198,7 @@ impl InternedParts<'_> {
     /// left, within the order that it has in `origin`.
     #[inline]
     pub(super) fn initial_timing(&mut self, key: &[u32], origin: Origin<'_>) -> u32 {
-        let has_order = self.keeps_order && self.scenario.timer_order != OrderUse::Ignored;
+        let has_order = self.keeps_order && self.scenario.variant.timer_order != OrderUse::Ignored;
         let mut timing = NO_TIMERS;
         for (index, &node) in key[..self.scenario.nodes].iter().enumerate() {
             let change = match origin {

@@ -10,12 +10,13 @@ use std::borrow::Cow;
 
 use crate::protocol::{Act, NodeId, Protocol};
 use crate::scenario::node_bits::NodeBits;
-use crate::scenario::{Faults, Scenario};
+use crate::scenario::{Faults, Scenario, Variant};
 
 /// How many nodes may stay down after faults stop, besides a named one.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(crate) enum StayDown {
     /// As many as the budget has crashes without a restart.
+    #[default]
     ByBudget,
     /// This many, in a copy with another budget.
     AtMost(u16),
@@ -86,7 +87,7 @@ impl<P: Protocol> Scenario<P> {
     /// Returns which nodes may stay down. A wipe is a fault, so nothing forces one to happen.
     pub(crate) fn down_limit(&self) -> DownLimit {
         let Faults { crashes, restarts, .. } = self.faults;
-        let any = match self.stay_down {
+        let any = match self.variant.stay_down {
             StayDown::AtMost(max) | StayDown::OnlyCase(max) => max,
             StayDown::ByBudget if restarts > 0 && self.runtime_kind().is_programs() => 0,
             StayDown::ByBudget => crashes.saturating_sub(restarts),
@@ -101,14 +102,14 @@ impl<P: Protocol> Scenario<P> {
 
     /// Lets no node stay down, whatever the budget.
     pub(crate) fn restart_every_node(&mut self) {
-        (self.stay_down, self.may_stay_down) = (StayDown::AtMost(0), None);
+        (self.variant.stay_down, self.may_stay_down) = (StayDown::AtMost(0), None);
     }
 
     /// Lets the nodes of `limit` stay down too.
     pub(crate) fn widen_down_limit(&mut self, limit: DownLimit) {
         let own = self.down_limit();
         if self.faults.restarts > 0 {
-            self.stay_down = StayDown::AtMost(own.any.max(limit.any));
+            self.variant.stay_down = StayDown::AtMost(own.any.max(limit.any));
         }
 
         let nodes = self.nodes;
@@ -142,7 +143,7 @@ impl<P: Protocol> Scenario<P> {
     pub(crate) fn staying_down(&self, limit: DownLimit) -> Scenario<P> {
         Scenario {
             faults: Faults { restarts: 0, ..self.faults },
-            stay_down: StayDown::OnlyCase(limit.any),
+            variant: Variant { stay_down: StayDown::OnlyCase(limit.any), ..self.variant },
             may_stay_down: Some(limit.one_of),
             ..self.clone()
         }
@@ -150,7 +151,7 @@ impl<P: Protocol> Scenario<P> {
 
     /// Whether this is such a copy.
     pub(crate) fn is_case_of_staying_down(&self) -> bool {
-        matches!(self.stay_down, StayDown::OnlyCase(_))
+        matches!(self.variant.stay_down, StayDown::OnlyCase(_))
     }
 
     /// Whether this case checks liveness from a state in which these nodes are `down`.

@@ -288,7 +288,7 @@ impl<'a> Continuation<'a> {
             out: Outbox::new(nodes.len()),
             recording: Recording::default(),
         };
-        run.out.choices.forgets_machines = scenario.forgets_machines;
+        run.out.choices.forgets_machines = scenario.variant.forgets_machines;
         for me in ids() {
             run.begin_outages(me);
             let node = run.nodes[me.index()].clone();

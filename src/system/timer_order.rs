@@ -8,8 +8,7 @@ use std::any::Any;
 use std::sync::Arc;
 
 use crate::protocol::{Act, Data, Delay, Node, NodeId, Nodes, Occurrence, Outbox, Panic, Protocol};
-use crate::scenario::Scenario;
-use crate::scenario::recovery::OrderUse;
+use crate::scenario::{OrderUse, Scenario};
 use crate::system::SearchState;
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyScenario, AnyState, AnyStep, Value};
@@ -161,7 +160,7 @@ impl<P: Protocol> Scenario<P> {
         if out.tracks_order
             && let Some(tracked) = order_in_mut::<P>(&mut node.state)
         {
-            let mut order = TimerOrder::new(self.timer_order);
+            let mut order = TimerOrder::new(self.variant.timer_order);
             order.update(self, true, out);
             *tracked = Some(Arc::new(order));
         }
@@ -192,14 +191,16 @@ impl<P: Protocol> Scenario<P> {
 
     /// Whether this is a search that keeps the order, and another timer must fire before `timer`.
     pub(crate) fn is_out_of_order(&self, state: &P::State, timer: &P::Timer) -> bool {
-        self.timer_order == OrderUse::Enforced
+        self.variant.timer_order == OrderUse::Enforced
             && order_in::<P>(state).is_some_and(|order| order.predecessor(timer).is_some())
     }
 
     /// Whether a timeout has broken the order on the way to `nodes`.
     pub(crate) fn has_drifted(&self, nodes: &Nodes<P>) -> bool {
         let early = early_timeouts(nodes);
-        early > 0 && self.timer_order == OrderUse::Observed && early > self.early_in_prefix()
+        early > 0
+            && self.variant.timer_order == OrderUse::Observed
+            && early > self.early_in_prefix()
     }
 
     /// Whether the order has been broken on the way to `nodes`, or restricts what happens next.
@@ -235,7 +236,7 @@ pub(crate) fn first_out_of_order(
 ) -> Option<EarlyTimeout> {
     let is_timeout = |step: &AnyStep| matches!(step.act, Act::Timeout(_));
     let last = trace.iter().rposition(is_timeout).filter(|_| scenario.has_model_timers())?;
-    let scenario = &AnyScenario { timer_order: OrderUse::Enforced, ..scenario.clone() };
+    let scenario = &scenario.with_timer_order(OrderUse::Enforced);
     let (start, steps) = trace[..=last].split_at(initial_step_count(trace));
     let (mut state, _) = SearchState::after_trace(scenario, start);
 

@@ -327,7 +327,7 @@ impl Violation {
         if let LaterFaults::StayDown(limit) = self.details.needs.later {
             scenario.widen_down_limit(limit);
         } else if self.details.needs.later.has_restart() && scenario.faults.restarts == 0 {
-            (scenario.faults.restarts, scenario.stay_down) = (1, StayDown::AtMost(0));
+            (scenario.faults.restarts, scenario.variant.stay_down) = (1, StayDown::AtMost(0));
         }
         if self.details.needs.later == LaterFaults::LossAndRestart && !self.has_later_loss(scenario)
         {
