@@ -5,14 +5,13 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use crate::protocol::connections::Outage;
-use crate::protocol::{Links, NodeId};
+use crate::protocol::{Links, NodeId, TimerOrder};
 use crate::recovery::interned::{InFlightFate, InternedParts, Key, RecoveryAction};
 use crate::recovery::tables::PairMap;
 use crate::recovery::timing::{NO_TIMERS, TimerChange, TimerSource};
 use crate::scenario::NodeBits;
 use crate::scenario::OrderUse;
 use crate::system::SearchState;
-use crate::system::timer_order::TimerOrder;
 use crate::system::untyped::{AnyWatch, AnyWorld, Value};
 
 /// A state in which faults stop.

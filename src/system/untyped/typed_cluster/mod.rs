@@ -11,14 +11,15 @@ mod steps;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use crate::protocol::node::Knockout;
-use crate::protocol::{Act, Chooser, ClientId, NodeId, Outbox, Protocol, Span, Step, World};
+use crate::protocol::{
+    Act, Chooser, ClientId, NodeId, Outbox, Protocol, Span, Step, TimerOrder, World,
+};
 use crate::scenario::audit::RunAudit;
 use crate::scenario::invariant::Goal;
-use crate::scenario::{MonitorState, OrderUse, Scenario};
+use crate::scenario::{MonitorState, Scenario};
 use crate::system::checks::Checks;
 use crate::system::refinement::simulation::RunRefinement;
 use crate::system::search_state::initial_monitors;
-use crate::system::timer_order::TimerOrder;
 use crate::system::untyped::AnyScenario;
 use crate::system::untyped::numbered_cluster::{Cluster, ClusterFactory, Listener, RecordLevel};
 use crate::system::untyped::scenario::typed_scenario;
@@ -158,11 +159,8 @@ impl<'a, P: Protocol> TypedCluster<'a, P> {
             out,
             messages: Slots::new(),
             timers: scenario.node_ids().map(|_| TimerIds::new()).collect(),
-            orders: vec![
-                TimerOrder::new(OrderUse::Observed);
-                if *tracks_order { scenario.nodes } else { 0 }
-            ]
-            .into(),
+            orders: vec![TimerOrder::observed(); if *tracks_order { scenario.nodes } else { 0 }]
+                .into(),
             timer_log: factory.logs_timers.then_some(timer_log),
             input: None,
             goals,
