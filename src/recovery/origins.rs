@@ -347,7 +347,7 @@ impl InternedParts<'_> {
             && scenario.allows_implicit_loss()
             && scenario.depth.is_none()
             && !scenario.has_constraint();
-        !self.node_of(node).1.up && (scenario.faults.restarts == 0 || is_searched)
+        !self.node_of(node).1.up && (!scenario.restarts_down_nodes() || is_searched)
     }
 
     fn is_obsolete_in(&mut self, key: &[u32], message: u32) -> bool {

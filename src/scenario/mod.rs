@@ -91,7 +91,7 @@ pub(crate) use incremental::CheckFactory;
 pub(crate) use invariant::{
     DETERMINISTIC, Invariant, InvariantKind, MonitorState, NO_PANIC, NodesFn, Scope,
 };
-pub(crate) use lasting::{DownLimit, StayDown};
+pub(crate) use lasting::{DownLimit, RestartCase};
 pub(crate) use node_bits::NodeBits;
 pub(crate) use parts::TypedParts;
 pub(crate) use recovery::RecoveryRules;

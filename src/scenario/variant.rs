@@ -5,7 +5,7 @@
 //! is in the [`Variant`].
 
 use crate::protocol::Protocol;
-use crate::scenario::{Scenario, StayDown};
+use crate::scenario::{RestartCase, Scenario};
 
 /// The rules by which a copy of a scenario is run. The default is the scenario as declared.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -14,7 +14,9 @@ pub(crate) struct Variant {
     pub(crate) step_rules: StepRules,
     /// Whether runs continue outside the state constraints.
     pub(crate) ignores_constraints: bool,
-    pub(crate) stay_down: StayDown,
+    pub(crate) restart_case: RestartCase,
+    /// How many nodes may stay down besides a named one, if the budget does not decide that.
+    pub(crate) max_down: Option<u16>,
     /// Whether states have the delays of their timers, although no check of liveness needs them.
     pub(crate) keeps_timer_delays: bool,
     /// Set for a file of version 1, whose nodes knew only the sealed machines in their states.

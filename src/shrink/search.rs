@@ -239,7 +239,7 @@ pub(super) fn within_budget_of(scenario: &AnyScenario, trace: &[AnyStep]) -> Any
     let is_added = |step: &AnyStep| step.act == AnyAct::Crash && named.contains(step.node);
     faults.crashes -= u16::from(trace.iter().any(is_added));
     bounded.faults = faults;
-    bounded.variant.stay_down = crate::scenario::StayDown::AtMost(scenario.down_limit().any);
+    bounded.set_max_down(scenario.down_limit().any);
     bounded.scripts = scripts;
     bounded.clocks.until = ticks.into_iter().max().unwrap_or(0);
     bounded
