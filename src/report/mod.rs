@@ -5,7 +5,7 @@
 
 mod early_timeout;
 pub(crate) mod limitations;
-mod recheck;
+pub(crate) mod recheck;
 pub(crate) mod replayed_file;
 
 pub use crate::scenario::bounds::Assumption;
