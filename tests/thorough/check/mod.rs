@@ -7,6 +7,7 @@ mod drafts;
 mod drops;
 mod ending_searches;
 mod false_passes;
+mod narrower_bounds;
 mod passes;
 mod segments;
 mod suggestions;
