@@ -160,6 +160,11 @@ pub(crate) fn simulated_pass_notes(
     let of_goals = scenario.goals.iter().flat_map(|goal| &goal.notes);
     notes.extend(of_goals.filter_map(|note| note(&simulated.measures.counts)).map(Note::Other));
     notes.extend(fault_notes(scenario, &campaign.plans));
+    if scenario.has_ungenerated_scripts() {
+        let note = "no run mixes the scripts with the generated requests; a strategy \
+                    (Protocol::random_inputs) would";
+        notes.push(Note::Other(note.to_string()));
+    }
     if scenario.has_outline() {
         notes.push(Note::Other(
             "only a search follows the outline, and no simulated run".to_string(),

@@ -81,10 +81,13 @@ impl<I: std::fmt::Debug + 'static> RandomInputs<I> {
 }
 
 impl<P: Protocol> Scenario<P> {
-    /// Returns the protocol's strategy, unless the settings of the simulation generate the requests.
+    /// Returns the protocol's strategy, unless the settings of the simulation generate the requests, or
+    /// allow no client without a script.
     pub(crate) fn random_inputs(&self) -> Option<RandomInputs<P::Input>> {
-        let mut inputs =
-            self.protocol.random_inputs().filter(|_| !self.simulation.generates_requests())?;
+        if self.simulation.generates_requests() || self.simulation.clients == 0 {
+            return None;
+        }
+        let mut inputs = self.protocol.random_inputs()?;
         let has_inputs = self.scripts.iter().any(|script| !script.inputs.is_empty());
         if has_inputs && !self.has_sampled_scripts {
             inputs.first_client = self.scripts.len() as u8;

@@ -213,7 +213,7 @@ impl CheckOptions {
         self
     }
 
-    /// [Allows](Self::allow) every warning, so that no short check runs.
+    /// [Allows](Self::allow) every warning, so that none of their short checks runs.
     pub fn no_warnings(mut self) -> Self {
         self.request.warnings.allowed = WarningKind::all().collect();
         self

@@ -6,10 +6,12 @@
 //! - `outside` checks variants of the scenario, and `knockouts` variants of the protocol. Both run
 //!   `short` checks, and choose them with the random walks of `survey`.
 //! - `stays_down` has the short checks in which one node never restarts.
+//! - `scripts` sends the scripts that a simulation has left out. It gives no warning, only violations.
 
 mod free;
 mod knockouts;
 mod outside;
+mod scripts;
 mod short;
 mod stays_down;
 mod survey;
@@ -72,7 +74,7 @@ impl Warnings {
         Some((SystemReport::of(scenario), CounterexampleReport::new(scenario, file, observer)))
     }
 
-    /// Runs the short check of a simulation that holds: that for repeated inputs.
+    /// Runs the short checks of a simulation that holds: those of its scripts.
     pub(crate) fn of_simulation(
         scenario: &AnyScenario,
         campaign: &Campaign,
@@ -97,6 +99,7 @@ impl Warnings {
             drifting: Vec::new(),
         };
         let mut runner = Runner::new(&pass, "", &request, observer);
+        scripts::send(&mut runner);
         outside::repeat_inputs(&mut runner);
         runner.finish()
     }
@@ -153,6 +156,7 @@ impl Pass {
     ) -> Warnings {
         let mut runner = Runner::new(self, timer_type, request, observer);
         free::warn(&mut runner);
+        scripts::send(&mut runner);
 
         // The steps of services and programs cost too much, and a transition system has no nodes.
         if self.scenario.has_model_timers() && request.warnings.short_checks {

@@ -137,7 +137,7 @@ impl<'a> Runner<'a> {
         kind: WarningKind,
         work: impl FnOnce(&mut ShortCheck<'_>) -> Result<T, String>,
     ) -> Option<T> {
-        if !self.wants(kind) || self.warnings.violation.is_some() {
+        if !self.wants(kind) {
             return None;
         }
         let setting = match self.request.engine {
@@ -149,6 +149,20 @@ impl<'a> Runner<'a> {
             "The check has passed, and this is in the short check for the warning `{kind}`; \
              {setting} turns that off."
         );
+        self.run(&format!("the short check for `{kind}`"), context, work)
+    }
+
+    /// Does the `work` of the short check with this `name`, unless another has found a violation. The
+    /// report of a handler that hangs ends in `context`.
+    pub(super) fn run<T>(
+        &mut self,
+        name: &str,
+        context: String,
+        work: impl FnOnce(&mut ShortCheck<'_>) -> Result<T, String>,
+    ) -> Option<T> {
+        if self.warnings.violation.is_some() {
+            return None;
+        }
         let Runner { pass, request, timer_type, .. } = *self;
         let observer = InShortCheck { outer: self.observer, context };
         let mut check =
@@ -161,7 +175,7 @@ impl<'a> Runner<'a> {
         };
         let limit = self.observer.reached_limit().map(|(_, reason)| reason);
         if let Some(reason) = result.as_ref().err().or(limit.as_ref()) {
-            let sentence = format!("the short check for `{kind}` did not finish: {reason}");
+            let sentence = format!("{name} did not finish: {reason}");
             if !self.warnings.unfinished.contains(&sentence) {
                 self.warnings.unfinished.push(sentence);
             }
