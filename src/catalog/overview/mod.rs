@@ -1,14 +1,15 @@
 //! The output of `check` for a model with many scenarios: a line for each check that holds, with the
 //! bounds that are its own. The bounds that checks share, and their notes, follow once per model.
 
-use splitbrain::catalog::Engine;
-use splitbrain::internal::check::ModelReport;
-use splitbrain::internal::check::print::Printer;
-use splitbrain::internal::columns;
-use splitbrain::report::{Assumption, Note, SystemReport};
+mod usual;
 
-use crate::usual::UsualBounds;
-use crate::{Page, Tone, quantity};
+use crate::catalog::check::ModelReport;
+use crate::check::Engine;
+use crate::check::print::{Page, Printer, Tone};
+use crate::report::{Assumption, Note, SystemReport};
+use crate::util::columns;
+use crate::util::words::quantity;
+use usual::UsualBounds;
 
 /// The most checks whose passes are short enough to print whole.
 const MAX_WHOLE: usize = 3;
@@ -45,7 +46,7 @@ impl Summary {
                     format!("{}{added} (seed {})", quantity(report.runs, "run"), report.seed);
                 (&report.system, &report.verdict, facts, size)
             }
-            _ => return None,
+            ModelReport::Unfinished(_) => return None,
         };
 
         let printer = Printer::new(verdict, facts, false);
