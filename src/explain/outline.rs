@@ -30,7 +30,7 @@ impl FurthestRun {
         );
         mark(scenario, ends, steps.len(), &mut trace);
         let diagram = CompactDiagram::with_final_states(scenario, (trace, world), None).to_text();
-        FurthestRun { reached, missed, diagram, has_samples: false }
+        FurthestRun { reached, missed, diagram }
     }
 }
 

@@ -34,12 +34,13 @@ mod outline;
 pub(crate) mod packed;
 pub(crate) mod paused;
 mod peers;
-pub(crate) mod proof;
+mod pending;
 pub(crate) mod reach;
 mod recovery;
 mod reduction;
 pub mod reference;
 mod results;
+mod rows;
 mod threads;
 mod timer_order;
 mod transition_batch;
@@ -139,7 +140,7 @@ fn violation_in_prefix(
 /// Returns the result of a valid scenario whose prefix violates an invariant or cannot happen.
 fn broken_prefix(scenario: &AnyScenario) -> Option<Exploration> {
     let (_, steps) = scenario.prefix.as_ref()?;
-    scenario.validate().ok()?;
+    scenario.check_settings().ok()?;
     let reason = prefix(scenario).err()?;
 
     let omission = Omission::Unchecked(format!("the handlers do not follow the script: {reason}"));

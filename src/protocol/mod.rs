@@ -238,7 +238,7 @@ pub trait Protocol: Data {
     /// This replaces [`SimulationConfig::answered`](crate::simulate::SimulationConfig::answered()),
     /// and scripts are sent only once. A client gives up a request only after a fault that
     /// [can have lost it](crate::explore#waiting-clients). If waiting keeps every run from finishing a
-    /// script, the check is vacuous.
+    /// script, or if no answer ever names a request, the check is vacuous.
     fn awaited_answers(&self) -> Option<Answered<Self>> {
         None
     }

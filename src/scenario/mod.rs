@@ -21,8 +21,8 @@
 //!   disks that are lost; `node_bits`: a set of nodes.
 //! - `convergence`: the settings of `converges`.
 //! - `failure`: a violation, with its cause and the faults and settings that it depends on.
-//! - `verdict`: the result of a check; `facts`: the notes that qualify it; `unreplayable`: a
-//!   failure that has no counterexample.
+//! - `verdict`: the result of a check; `rows`: what it claims of each property; `missed`: what never
+//!   occurred; `facts`: the notes that qualify it; `unreplayable`: a failure that has no counterexample.
 //! - `document`: a ready-made check for CRDTs; `rebuilding`: finds a
 //!   view of a CRDT that differs only sometimes.
 //! - `states`: the builder methods for transition systems; `temporal`: their liveness properties;
@@ -56,6 +56,7 @@ mod guards;
 pub(crate) mod incremental;
 pub(crate) mod lasting;
 pub(crate) mod lifted;
+pub(crate) mod missed;
 mod monitor;
 mod node_bits;
 pub(crate) mod outline;
@@ -64,6 +65,7 @@ pub(crate) mod rebuilding;
 pub(crate) mod recovery;
 pub(crate) mod refinement;
 pub(crate) mod responses;
+pub(crate) mod rows;
 pub(crate) mod rules;
 pub(crate) mod sampled_inputs;
 pub(crate) mod simulation;
@@ -447,6 +449,12 @@ impl<P: Protocol> Scenario<P> {
     /// # Errors
     /// The error names the first problem, and says how to fix it.
     pub fn validate(&self) -> Result<(), InvalidScenario> {
+        self.check_settings()?;
+        self.check_wipes()
+    }
+
+    /// Checks what every copy that an engine makes, and the scenario of a stored file, must satisfy too.
+    pub(crate) fn check_settings(&self) -> Result<(), InvalidScenario> {
         let checks = [
             Self::check_no_byzantine_inputs,
             Self::check_connections,

@@ -374,8 +374,6 @@ pub struct FurthestRun {
     pub missed: Option<String>,
     /// The diagram of the run, which marks the waypoints.
     pub diagram: String,
-    /// Whether the search has tried only one value of a sample, so that other runs may get further.
-    pub(crate) has_samples: bool,
 }
 
 impl FurthestRun {

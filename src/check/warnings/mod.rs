@@ -19,12 +19,13 @@ mod warning;
 
 use std::sync::Arc;
 
-use crate::check::report::{EngineReport, Finding};
+use crate::check::report::EngineReport;
 use crate::check::{CheckRequest, Engine};
 use crate::counterexample::Counterexample;
 use crate::observer::Observer;
 use crate::report::{CounterexampleReport, SystemReport};
 use crate::scenario::facts::Note;
+use crate::scenario::missed::Missed;
 use crate::simulate::{Campaign, Plans};
 use crate::system::untyped::{AnyScenario, TimerUse};
 
@@ -72,6 +73,13 @@ impl Warnings {
     ) -> Option<(SystemReport, CounterexampleReport)> {
         let (scenario, file) = self.violation.as_deref()?;
         Some((SystemReport::of(scenario), CounterexampleReport::new(scenario, file, observer)))
+    }
+
+    /// Adds the warning of what a pass has not exercised, unless `request` allows that.
+    pub(crate) fn add_unexercised(&mut self, missed: &[Missed], request: &WarningRequest) {
+        if self.violation.is_none() && !request.allowed.contains(&WarningKind::Unexercised) {
+            self.found.extend(Warning::unexercised(missed));
+        }
     }
 
     /// Runs the short checks of a simulation that holds: those of its scripts.
@@ -122,10 +130,7 @@ pub(crate) struct Pass {
 impl EngineReport {
     /// Returns what the warnings of this report need, in case that it passes.
     pub(crate) fn pass(&self) -> Pass {
-        let notes = match &self.finding {
-            Finding::Explored(explored) => &explored.searched.facts.notes[..],
-            Finding::Simulated(..) | Finding::Unfinished(_) => &[],
-        };
+        let notes = self.finding.searched_facts().map_or(&[][..], |facts| &facts.notes);
         let relies_on_delays = |note: &Note| match note {
             Note::ReliesOnDelays(name) => Some(*name),
             _ => None,

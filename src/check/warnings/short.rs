@@ -223,6 +223,7 @@ impl ShortCheck<'_> {
             simulates,
             seed,
             repeats,
+            is_variant: true,
             improves_advice: false,
             finishes_searches: false,
             ..CheckRequest::default()
@@ -274,21 +275,30 @@ impl ShortCheck<'_> {
         given: Given<'_>,
         share: Share,
     ) -> Result<Outcome, String> {
-        let Some(EngineReport { scenario, finding: Finding::Explored(mut explored), .. }) =
-            self.explore(given.scenario, share)?
-        else {
+        let Some(report) = self.explore(given.scenario, share)? else {
             return Ok(Outcome::Unknown);
         };
+        let holds = report.holds();
+        let is_undecided =
+            report.finding.searched_facts().is_some_and(|facts| !facts.undecided_runs.is_empty());
 
-        // An undecided run is not shown, and so not worth shrinking.
-        let undecided = std::mem::take(&mut explored.searched.facts.undecided_runs);
-        let given = Given { simulation: self.request.simulation_setting(), ..given };
-        let found = finish_search(&mut explored, &scenario, given, 1, &mut self.shrinking()).pop();
-        Ok(match found {
-            Some(found) => Outcome::Fails(Box::new(found)),
-            None if !undecided.is_empty() => Outcome::Undecided,
-            None if explored.verdict.holds() => Outcome::Passes(scenario.simulated_faults()),
-            None => Outcome::Unknown,
+        let EngineReport { scenario, finding, .. } = report;
+        if let Finding::Explored(mut explored) = finding {
+            // An undecided run is not shown, and so not worth shrinking.
+            explored.facts.undecided_runs.clear();
+            let given = Given { simulation: self.request.simulation_setting(), ..given };
+            let found = finish_search(&mut explored, &scenario, given, 1, &mut self.shrinking());
+            if let Some(found) = found.into_iter().next() {
+                return Ok(Outcome::Fails(Box::new(found)));
+            }
+        }
+
+        Ok(if is_undecided {
+            Outcome::Undecided
+        } else if holds {
+            Outcome::Passes(scenario.simulated_faults())
+        } else {
+            Outcome::Unknown
         })
     }
 
