@@ -47,13 +47,13 @@ impl Probe {
     }
 
     fn has_ended(&self) -> bool {
-        let is_stop = |omission: &Omission| is_stop(omission, &self.result().facts);
+        let is_stop = |omission: &Omission| is_stop(omission, &self.result().searched.facts);
         self.search.has_ended && !self.result().evidence.omitted.iter().any(is_stop)
     }
 
     /// Returns whether the search has ended with an answer, and has reached every goal.
     pub(super) fn is_pass(&self) -> bool {
-        self.has_ended() && !self.is_undecided() && self.result().missed_goals() == 0
+        self.has_ended() && !self.is_undecided() && self.result().evidence.unreached.is_empty()
     }
 
     /// Returns whether the search has ended without an answer, for a reason other than its faults.
@@ -128,7 +128,9 @@ impl Climb {
     /// none after an undecided run, which they have merely avoided.
     pub(super) fn chosen(&self) -> impl Iterator<Item = &Probe> {
         let probes = self.chosen.iter().map(|index| &self.probes[*index]);
-        probes.filter(|probe| self.undecided().is_none() && probe.result().missed_goals() == 0)
+        probes.filter(|probe| {
+            self.undecided().is_none() && probe.result().evidence.unreached.is_empty()
+        })
     }
 
     pub(super) fn searches(&self) -> impl Iterator<Item = &Search> {
@@ -210,7 +212,7 @@ impl Ascent<'_> {
         self.search(&counts, self.budget)?;
 
         let (mut open, mut expanded) = (Vec::new(), BTreeSet::new());
-        while self.result(&counts).missed_goals() > 0 {
+        while !self.result(&counts).evidence.unreached.is_empty() {
             if expanded.insert(counts.clone()) {
                 open.extend(self.raisable(&counts).into_iter().map(|kind| (counts.clone(), kind)));
             }
@@ -227,10 +229,10 @@ impl Ascent<'_> {
 
     /// Ranks a candidate for the floor. Few states, few kinds and few missing goals come first.
     fn cost_of_raising(&self, counts: &Counts, kind: KindIndex) -> f64 {
-        let result = self.result(counts);
+        let Exploration { states, evidence, .. } = self.result(counts);
         let kinds = (0..counts.len()).filter(|&other| counts[other] > 0 || other == kind);
-        let penalty = PENALTY.powi((kinds.count() + result.missed_goals()) as i32);
-        result.states as f64 * self.growth(counts, kind) * penalty
+        let penalty = PENALTY.powi((kinds.count() + evidence.unreached.len()) as i32);
+        *states as f64 * self.growth(counts, kind) * penalty
     }
 
     /// Returns the predicted work of the search in which `kind` is raised.

@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use crate::protocol::{Links, Protocol, Transitions};
-use crate::scenario::{Clocks, FaultKinds, Faults, Scenario, SimulationConfig, Variant};
+use crate::scenario::recovery::OrderUse;
+use crate::scenario::{Clocks, FaultKinds, Faults, Scenario, SimulationConfig};
 
 /// # Creating a scenario
 impl<P: Protocol> Scenario<P> {
@@ -26,7 +27,12 @@ impl<P: Protocol> Scenario<P> {
             min_nodes: nodes,
             names: Vec::new(),
             links: Links::Unordered,
+            keeps_timer_delays: false,
             has_sampled_scripts: false,
+            timer_order: OrderUse::Observed,
+            stay_down: super::StayDown::ByBudget,
+            forgets_machines: false,
+            step_rules: crate::scenario::StepRules::All,
             timers: Vec::new(),
             timing_assumptions: Vec::new(),
             scripts: Vec::new(),
@@ -44,7 +50,6 @@ impl<P: Protocol> Scenario<P> {
             waypoints: Vec::new(),
             simulation: SimulationConfig::default(),
             typed_events: None,
-            variant: Variant::default(),
         }
     }
 }

@@ -22,7 +22,6 @@ mod check;
 mod checked;
 mod coverage;
 mod engines;
-mod environment;
 mod error;
 mod failure;
 mod features;

@@ -5,8 +5,9 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use splitbrain::engine::{Interrupt, Observer, Progress};
-use splitbrain::internal::{escape_controls, quantity};
+use splitbrain::internal::escape_controls;
 use splitbrain::{Evidence, Omission, Protocol, Span, Violation};
+use splitbrain_summary::quantity;
 
 use crate::case::{Case, Workload};
 use crate::check::{Property, exposure};

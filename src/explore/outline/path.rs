@@ -1,5 +1,7 @@
 //! Finds a run that follows an outline by a shortest path from each waypoint to the next.
 
+use std::slice;
+
 use crate::explore::Limits;
 use crate::explore::error::{ExploreError, ReachError};
 use crate::explore::findings::Search;
@@ -10,7 +12,6 @@ use crate::invariants::violated;
 use crate::observer::Observer;
 use crate::scenario::outline::Waypoint;
 use crate::scenario::{InvalidScenario, Invariant};
-use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyProtocol, AnyScenario, AnyStep};
 
 /// The invariant that a state at the waypoint violates.
@@ -23,11 +24,8 @@ pub(crate) fn path(
     observer: &mut dyn Observer,
 ) -> Result<Vec<AnyStep>, ReachError> {
     let mut steps = checked_start(scenario).map_err(ExploreError::from)?;
-    for (index, description) in scenario.describe_waypoints().into_iter().enumerate() {
-        // Until the first step, a search sees the events of `start`, which earlier waypoints may have used.
-        let first = if initial_step_count(&steps) == steps.len() { 0 } else { index };
-        let waypoints = &scenario.waypoints[first..=index];
-        let longer = segment(scenario, limits, (&steps, waypoints), observer);
+    for (waypoint, description) in scenario.waypoints.iter().zip(scenario.describe_waypoints()) {
+        let longer = segment(scenario, limits, (&steps, waypoint), observer);
         steps = longer.map_err(ExploreError::from)?.ok_or_else(|| {
             ReachError::NotReached(format!(
                 "the waypoint `{description}` was not reached after a shortest path to each earlier one"
@@ -37,18 +35,15 @@ pub(crate) fn path(
     Ok(steps)
 }
 
-/// Returns `steps`, followed by a shortest path to the last of the waypoints. The others need no step.
+/// Returns `steps`, followed by a shortest path to the waypoint.
 fn segment(
     scenario: &AnyScenario,
     limits: &Limits,
-    (steps, waypoints): (&[AnyStep], &[Waypoint<AnyProtocol>]),
+    (steps, waypoint): (&[AnyStep], &Waypoint<AnyProtocol>),
     observer: &mut dyn Observer,
 ) -> Result<Option<Vec<AnyStep>>, InvalidScenario> {
     // The fast search sees no steps, but it finds a condition as the violation of an invariant.
-    if let Some(waypoint) = waypoints.last()
-        && waypoint.is_condition()
-        && !limits.reference
-    {
+    if waypoint.is_condition() && !limits.reference {
         let reached = waypoint.reached.clone();
         let avoids = Invariant::nodes_capturing(NOT_THERE, "", move |protocol, nodes| {
             if reached(protocol, nodes) { violated("it is") } else { Ok(()) }
@@ -66,8 +61,8 @@ fn segment(
         }
     }
 
-    let mut search =
-        GuidedSearch::begin(scenario, limits, (steps, waypoints), Purpose::ShortestRun)?;
+    let outline = (steps, slice::from_ref(waypoint));
+    let mut search = GuidedSearch::begin(scenario, limits, outline, Purpose::ShortestRun)?;
     search.run(observer)?;
     Ok(search.has_followed().then(|| search.furthest_run().steps))
 }

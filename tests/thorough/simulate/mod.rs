@@ -12,7 +12,6 @@ mod plans;
 mod random_inputs;
 mod reach;
 mod rules;
-mod scripts;
 mod stalling;
 mod tail;
 mod waiting_clients;

@@ -4,7 +4,6 @@ mod assertions;
 mod early_timeouts;
 mod edits;
 mod election;
-mod environment;
 mod folder;
 pub mod half_fixes;
 mod peers;
