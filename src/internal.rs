@@ -53,6 +53,8 @@ pub use crate::play::page::PAGE;
 pub mod check {
     #[cfg(feature = "catalog")]
     pub use crate::catalog::check::{ModelCheck, ModelReport};
+    #[cfg(feature = "catalog")]
+    pub use crate::catalog::overview::{Overview, Summary};
     pub use crate::check::*;
 }
 

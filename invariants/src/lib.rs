@@ -133,8 +133,6 @@ pub use isolation::{
     Serialization, Timing, Transaction, TransactionOutcome, serialize,
 };
 pub use leader_completeness::LeaderCompleteness;
-#[doc(hidden)]
-pub use linearizable::conflict;
 pub use linearizable::{
     Append, Bank, BankOperation, BankOutput, CasRegister, CasRegisterOperation, CasRegisterOutput,
     Counter, CounterOperation, Document, DocumentOperation, DocumentOutput, Fence, FencedLock,
@@ -147,6 +145,8 @@ pub use linearizable::{
     VersionedRegisterOperation, VersionedRegisterOutput, linearize, linearize_parts,
     linearize_together,
 };
+#[doc(hidden)]
+pub use linearizable::{completed_operations, conflict};
 pub use list_order::ListOrder;
 pub use monotonic::Monotonic;
 pub use mutual_exclusion::MutualExclusion;

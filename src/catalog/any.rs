@@ -198,7 +198,7 @@ pub trait AnyModel: Send + Sync {
     #[doc(hidden)]
     fn omitted_fault(&self, request: &Request, plans: &Plans) -> Option<Omission> {
         let scenario = build_requested(self.itself(), request).ok()?;
-        scenario.validate().ok()?;
+        scenario.check_settings().ok()?;
         not_injected(&scenario, plans)
     }
 

@@ -31,13 +31,13 @@ impl ScenarioRequest<'_> {
     }
 
     /// Returns the fault budget from `crashes` and, if the model declares them, `restarts`, `drops`
-    /// and `duplicates`. Without `restarts`, there are as many restarts as crashes.
+    /// and `duplicates`. Without `restarts` or crashes, there are as many restarts as crashes.
     pub fn faults(&self) -> Faults {
         let declared = |name: &str| self.settings.contains_key(name).then(|| self.count(name));
         let crashes = self.count("crashes");
         Faults {
             crashes,
-            restarts: declared("restarts").unwrap_or(crashes),
+            restarts: declared("restarts").filter(|_| crashes > 0).unwrap_or(crashes),
             drops: declared("drops").unwrap_or(0),
             duplicates: declared("duplicates").unwrap_or(0),
             ..Faults::NONE

@@ -9,8 +9,11 @@ use crate::observer::Observer;
 use crate::report::{Assumption, ExploreReport, SimulateReport, SystemReport};
 use crate::scenario::facts::{Facts, Note};
 use crate::scenario::failure::needs::SimulationSetting;
+use crate::scenario::missed::Missed;
+use crate::scenario::rows::{Row, is_never_exercised};
 use crate::scenario::verdict::Verdict;
 use crate::simulate::{Campaign, PacedRuns};
+use crate::util::lists::without_repeats;
 
 /// The default number of runs of a simulated scenario.
 const RUNS: u64 = 1_000;
@@ -47,6 +50,10 @@ pub struct ModelCheck<'a> {
     is_progress_covered: bool,
     /// The scenario of the last report and its index, if it holds.
     last_pass: Option<(usize, Pass)>,
+    /// What that pass has not exercised.
+    unexercised: Vec<Missed>,
+    /// The rows of all reports so far.
+    rows: Vec<Row>,
 }
 
 impl<'a> ModelCheck<'a> {
@@ -80,6 +87,7 @@ impl<'a> ModelCheck<'a> {
             systems.push((model.describe(&named)?, engine, bounds));
 
             let (scenario, name_of_type) = model.erased(&named).expect("it has been built");
+            scenario.check_wipes().map_err(|error| Error::Scenario(error.to_string()))?;
             timer_type = name_of_type;
             is_progress_covered |= checks_progress(&scenario);
             checks.push((scenario, narrowed.clone()));
@@ -98,6 +106,8 @@ impl<'a> ModelCheck<'a> {
             timer_type,
             is_progress_covered,
             last_pass: None,
+            unexercised: Vec::new(),
+            rows: Vec::new(),
         })
     }
 
@@ -122,7 +132,7 @@ impl<'a> ModelCheck<'a> {
             return Ok(None);
         };
         let is_search = match report.finding {
-            Finding::Explored(_) => true,
+            Finding::Explored(_) | Finding::Joined(_) => true,
             Finding::Simulated(..) => false,
             Finding::Unfinished(facts) => return Ok(Some(ModelReport::Unfinished(*facts))),
         };
@@ -136,6 +146,10 @@ impl<'a> ModelCheck<'a> {
         let mut report = report.finish(request, observer);
         if is_search {
             report.facts.notes.extend(self.model.prefix_needs(selection).map(Note::Advice));
+        }
+        self.rows.extend(report.facts.rows.iter().cloned());
+        if self.last_pass.is_some() {
+            self.unexercised = std::mem::take(&mut report.facts.summary.unexercised);
         }
         let report = self.model.with_parameter_notes(selection, report);
         Ok(Some(if is_search {
@@ -153,10 +167,26 @@ impl<'a> ModelCheck<'a> {
             .warnings
             .allowed
             .extend(self.is_progress_covered.then_some(WarningKind::NoProgress));
-        let warnings = pass.warnings(self.timer_type, &request, observer);
+        let mut warnings = pass.warnings(self.timer_type, &request, observer);
+        warnings.add_unexercised(&self.take_unexercised(), &request.warnings);
         self.is_progress_covered |=
             warnings.found.iter().any(|it| it.kind() == WarningKind::NoProgress);
         warnings
+    }
+
+    /// Returns what the last pass has not exercised. A model's scenarios share their properties, so a
+    /// subject counts only at the end, and if no scenario has had it.
+    fn take_unexercised(&mut self) -> Vec<Missed> {
+        let mut missed = std::mem::take(&mut self.unexercised);
+        missed.retain(|miss| !matches!(miss, Missed::Subject { .. }));
+
+        if self.scheduler.next_turn(false).is_none() {
+            let idle = self.rows.iter().filter(|row| is_never_exercised(&self.rows, row.property));
+            let subjects = idle
+                .flat_map(|row| row.missed.iter().find(|miss| miss.is_subject_of(row.property)));
+            missed.extend(without_repeats(subjects.cloned()));
+        }
+        missed
     }
 }
 

@@ -5,7 +5,7 @@
 //! implement [`Listed`] or [`Model`].
 
 // `any` erases the type of a model, and `operations` implements its commands. `check` gives
-// all its scenarios their turns. `listed` and
+// all its scenarios their turns, and `overview` prints their passes. `listed` and
 // `scenarios` define models; the bundled ones use `tables` and `building`. `digits` and
 // `list_parameter` encode lists as parameters. `overrides` finds what parameters rule out.
 
@@ -17,6 +17,7 @@ pub(crate) mod list_parameter;
 mod listed;
 pub(crate) mod operations;
 mod overrides;
+pub(crate) mod overview;
 mod replay;
 mod scenarios;
 pub(crate) mod tables;

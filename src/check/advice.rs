@@ -3,36 +3,71 @@
 
 use crate::check::climb::{Climb, Probe};
 use crate::check::jobs::Basis;
+use crate::check::sampling::Sampling;
 use crate::check::state::CheckState;
-use crate::explore::proof::Proof;
 use crate::observer::Observer;
 use crate::protocol::Protocol;
 use crate::report::Assumption;
-use crate::scenario::facts::{Facts, Note};
+use crate::scenario::facts::{Facts, Note, quote_all};
 use crate::system::growth::keep_growing;
 use crate::system::untyped::AnyInvariant;
-use crate::util::words::{pluralize, to_strings};
+use crate::util::words::{count, pluralize, quantity, to_strings};
 
 /// The budget is divided by this for the search that finds what varies most.
 const HINT_DIVISOR: u64 = 9;
 
+const UNDECIDED_ADVICE: &str = "this run might still recover later, so it is no violation. To make it \
+    one, give recovery a deadline with Invariant::converges or a progress goal \
+    (SimulationConfig::progress)";
+
 impl CheckState {
-    /// Adds the findings of the climb, and advice.
+    /// Adds the findings of the climb, and one next step.
     pub(super) fn advise(&self, facts: &mut Facts, observer: &mut dyn Observer) {
-        if self.needs_only_reduction() {
-            facts.notes.push(Note::Advice(self.reduction_advice().to_string()));
-        } else if let Some(climb) = &self.climb
-            && self.main.is_too_large()
+        let climb = self.climb.as_ref().filter(|_| self.main.is_too_large());
+        if let Some(climb) = climb
+            && !self.needs_only_reduction()
         {
             self.add_climb_findings(climb, facts);
-            self.advise_on_bounds(climb, facts, observer);
         }
 
-        if !facts.undecided_runs.is_empty() {
-            let advice = "this run might still recover later, so it is no violation. To make it one, \
-                          give recovery a deadline with Invariant::converges or a progress goal \
-                          (SimulationConfig::progress)";
-            facts.notes.push(Note::Advice(advice.to_string()));
+        let advice = if !facts.undecided_runs.is_empty() {
+            Some(UNDECIDED_ADVICE.to_string())
+        } else if self.needs_only_reduction() {
+            Some(self.reduction_advice().to_string())
+        } else {
+            let step = climb.and_then(|climb| self.advice_on_bounds(climb, facts, observer));
+            step.map(|step| format!("{}. {step}", self.describe_cut_off()))
+        };
+        facts.notes.extend(advice.map(Note::Advice));
+    }
+
+    /// Returns the invariants that no search of the whole scenario has checked to the end.
+    pub(super) fn lacks_proof(&self) -> impl Iterator<Item = &AnyInvariant> {
+        self.scenario.invariants.iter().filter(|invariant| !self.has_searched(invariant))
+    }
+
+    /// Names the search that has not ended, and says how far it has come.
+    fn describe_cut_off(&self) -> String {
+        let search = match quote_all(self.lacks_proof().map(|invariant| invariant.name)) {
+            names if names.is_empty() => "the search".to_string(),
+            names => format!("the search of {names}"),
+        };
+        let Some(result) = self.main.result.as_ref().filter(|result| result.states > 0) else {
+            return format!("{search} has not ended");
+        };
+
+        let states = quantity(result.states as u64, "state");
+        match result.facts.queue {
+            Some(0) => {
+                format!("{search} has all its {states}, but was cut off in recovery from them")
+            }
+            Some(queue) => {
+                format!(
+                    "{search} was cut off at {states}, with {} in its queue",
+                    count(queue as u64)
+                )
+            }
+            None => format!("{search} was cut off after at least {states}"),
         }
     }
 
@@ -58,28 +93,31 @@ impl CheckState {
     }
 
     /// Suggests the bounds that the climb has chosen, or else a smaller scenario.
-    fn advise_on_bounds(&self, climb: &Climb, facts: &mut Facts, observer: &mut dyn Observer) {
+    fn advice_on_bounds(
+        &self,
+        climb: &Climb,
+        facts: &mut Facts,
+        observer: &mut dyn Observer,
+    ) -> Option<String> {
         // Bounds would hide an undecided run.
-        if climb.undecided().is_some()
-            || self.sampling.as_ref().is_some_and(|it| it.has_undecided_run())
-        {
-            return;
+        if climb.undecided().is_some() || self.sampling.iter().any(Sampling::has_undecided_run) {
+            return None;
         }
 
         if let Some(probe) = climb.suggested() {
             facts.suggested_bounds = climb.added(probe).calls;
-            facts.notes.push(Note::Advice(climb.advice(probe, &self.scenario.invariants)));
-        } else if observer.reached_limit().is_none() {
-            self.advise_splitting(facts, observer);
+            return Some(climb.advice(probe, &self.scenario.invariants));
         }
+        observer.reached_limit().is_none().then(|| self.advice_to_split(facts, observer))
     }
 
-    fn advise_splitting(&self, facts: &mut Facts, observer: &mut dyn Observer) {
+    fn advice_to_split(&self, facts: &mut Facts, observer: &mut dyn Observer) -> String {
         // The hint costs another search, so it only stands in for a diagnosis.
+        let mut hint = String::new();
         if self.diagnosis.as_ref().is_none_or(|diagnosis| diagnosis.growing.is_empty()) {
             let work = self.schedule.budget.work / HINT_DIVISOR;
             facts.growth_hint = self.main.growth_hint(observer, work);
-            facts.notes.extend(facts.growth_hint.clone().map(Note::Advice));
+            hint.extend(facts.growth_hint.iter().map(|hint| format!("; {hint}")));
         }
 
         let alternative = match self.schedule.basis {
@@ -87,13 +125,13 @@ impl CheckState {
             Basis::AllEngines | Basis::Simulation => "raise CheckOptions::budget",
         };
         let advice = if self.scenario.protocol.as_transitions().is_some() {
-            "to let the search end, use smaller constants, a state constraint or a state key \
+            "To let it end, use smaller constants, a state constraint or a state key \
              (Transitions::state_key)"
         } else {
-            "with fewer timeouts and faults, the search was still too large, or missed a goal: \
+            "With fewer timeouts and faults, it was still too large, or missed a goal: \
              split the scenario into several, each with fewer nodes, requests or kinds of fault"
         };
-        facts.notes.push(Note::Advice(format!("{advice}, or {alternative}")));
+        format!("{advice}, or {alternative}{hint}")
     }
 
     /// Says how the search of all properties can leave out as much as the one that has ended.
@@ -101,7 +139,7 @@ impl CheckState {
         let part = self.reducible.as_ref().filter(|it| it.skips_drops && !self.main.skips_drops);
         match part.and_then(|part| part.result.as_ref()) {
             None => "a reduced search has ended: pass --reduce to use that one",
-            Some(result) if result.searched.facts.is_reduced() => {
+            Some(result) if result.facts.is_reduced() => {
                 "a reduced search without drops has ended: pass --reduce, and explore without \
                  drops, on which no invariant depends"
             }
@@ -118,11 +156,6 @@ impl CheckState {
             && self.reducible.as_ref().is_some_and(|search| search.has_ended)
             && self.scenario.simulation.progress.is_none()
             && self.scenario.invariants.iter().all(|it| self.has_searched(it))
-    }
-
-    /// Returns whether a search of the climb has proved an invariant.
-    pub(super) fn proves_within(&self, probe: &Probe, invariant: &AnyInvariant) -> bool {
-        !self.lacks_scripts() && probe.search.proof_of(invariant) == Some(Proof::AllStates)
     }
 
     /// Lists the chosen bounds within which any invariant is proved.

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use crate::check::drivers::{Diagnosis, Driver};
 use crate::check::drops::has_needless_drops;
 use crate::report::Assumption;
+use crate::scenario::lasting::DownLimit;
 use crate::scenario::{Bound, Faults, TimerBound, TimerRule, Timers};
 use crate::system::untyped::{AnyAct, AnyScenario, AnyTimerRule};
 use crate::util::function_id::{FunctionId, UserFn};
@@ -26,7 +27,7 @@ const DEPTH_UNIT: u32 = 12;
 pub(super) enum Kind {
     /// Timeouts or forgeries.
     Timers(Driver),
-    /// Restarts and wiped disks are bounded with these.
+    /// No run has more restarts or wiped disks than these. The same nodes may still stay down.
     Crashes,
     Drops,
     Duplicates,
@@ -86,7 +87,10 @@ impl BoundSpace {
             Kind::Crashes => faults.crashes,
             Kind::Drops => faults.drops,
             Kind::Duplicates => faults.duplicates,
-            Kind::Depth => depth.map_or(ANY, |max| (max / DEPTH_UNIT).try_into().unwrap_or(ANY)),
+            // Rounded up, so that every count that shortens the runs is below it.
+            Kind::Depth => {
+                depth.map_or(ANY, |max| max.div_ceil(DEPTH_UNIT).try_into().unwrap_or(ANY))
+            }
         }
     }
 
@@ -199,6 +203,8 @@ impl BoundSpace {
         (!parts.is_empty()).then(|| format!("at most {}", parts.join(", ")))
     }
 
+    /// Returns the scenario within these counts. It must keep every run, and every case of liveness,
+    /// that [`left_out`](Self::left_out) and [`limited`](Self::limited) do not exclude.
     pub(super) fn bounded(&self, counts: &Counts) -> AnyScenario {
         let mut scenario = self.scenario.clone();
         for (kind, &count) in self.kinds.iter().zip(counts) {
@@ -209,6 +215,10 @@ impl BoundSpace {
                     // Without restarts, a node that the prefix crashes would be judged to stay down.
                     let down = count.saturating_add(self.scripted_crashes());
                     (*crashes, *restarts, *wipes) = (count, down.min(*restarts), down.min(*wipes));
+
+                    // The difference of crashes and restarts has shrunk with them.
+                    let staying_down = self.scenario.down_limit().any.min(down);
+                    scenario.widen_down_limit(DownLimit::of_any(staying_down));
                 }
                 Kind::Crashes => {}
                 Kind::Drops => *drops = count,

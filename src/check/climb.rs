@@ -47,13 +47,13 @@ impl Probe {
     }
 
     fn has_ended(&self) -> bool {
-        let is_stop = |omission: &Omission| is_stop(omission, &self.result().searched.facts);
+        let is_stop = |omission: &Omission| is_stop(omission, &self.result().facts);
         self.search.has_ended && !self.result().evidence.omitted.iter().any(is_stop)
     }
 
     /// Returns whether the search has ended with an answer, and has reached every goal.
     pub(super) fn is_pass(&self) -> bool {
-        self.has_ended() && !self.is_undecided() && self.result().evidence.unreached.is_empty()
+        self.has_ended() && !self.is_undecided() && self.result().missed_goals() == 0
     }
 
     /// Returns whether the search has ended without an answer, for a reason other than its faults.
@@ -128,9 +128,7 @@ impl Climb {
     /// none after an undecided run, which they have merely avoided.
     pub(super) fn chosen(&self) -> impl Iterator<Item = &Probe> {
         let probes = self.chosen.iter().map(|index| &self.probes[*index]);
-        probes.filter(|probe| {
-            self.undecided().is_none() && probe.result().evidence.unreached.is_empty()
-        })
+        probes.filter(|probe| self.undecided().is_none() && probe.result().missed_goals() == 0)
     }
 
     pub(super) fn searches(&self) -> impl Iterator<Item = &Search> {
@@ -212,7 +210,7 @@ impl Ascent<'_> {
         self.search(&counts, self.budget)?;
 
         let (mut open, mut expanded) = (Vec::new(), BTreeSet::new());
-        while !self.result(&counts).evidence.unreached.is_empty() {
+        while self.result(&counts).missed_goals() > 0 {
             if expanded.insert(counts.clone()) {
                 open.extend(self.raisable(&counts).into_iter().map(|kind| (counts.clone(), kind)));
             }
@@ -229,10 +227,10 @@ impl Ascent<'_> {
 
     /// Ranks a candidate for the floor. Few states, few kinds and few missing goals come first.
     fn cost_of_raising(&self, counts: &Counts, kind: KindIndex) -> f64 {
-        let Exploration { states, evidence, .. } = self.result(counts);
+        let result = self.result(counts);
         let kinds = (0..counts.len()).filter(|&other| counts[other] > 0 || other == kind);
-        let penalty = PENALTY.powi((kinds.count() + evidence.unreached.len()) as i32);
-        *states as f64 * self.growth(counts, kind) * penalty
+        let penalty = PENALTY.powi((kinds.count() + result.missed_goals()) as i32);
+        result.states as f64 * self.growth(counts, kind) * penalty
     }
 
     /// Returns the predicted work of the search in which `kind` is raised.

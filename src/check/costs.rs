@@ -27,6 +27,8 @@ pub(super) struct Costs {
     pub(super) history: History,
     /// How many runs a proof leaves to the simulation.
     pub(super) after_proof: RunsAfterProof,
+    /// Whether a proof with 0 for each random sample leaves the whole budget of runs to the simulation.
+    pub(super) runs_for_samples: bool,
     /// The simulation without a proof gets one more budget for each of these.
     pub(super) added_runs: &'static [Sampler],
     /// Whether other work may happen during a search. What the search of a service learns may depend on the
@@ -75,6 +77,7 @@ impl Costs {
         has_cheap_states: true,
         history: History::None,
         after_proof: RunsAfterProof::Any,
+        runs_for_samples: true,
         added_runs: ADDED_RUNS,
         runs_ahead: true,
         search_starts_slowly: false,
@@ -85,6 +88,7 @@ impl Costs {
     /// A step polls tasks, which costs too much for five more budgets.
     const SERVICE: Costs = Costs {
         after_proof: RunsAfterProof::Timed,
+        runs_for_samples: false,
         added_runs: &[Sampler::Both],
         runs_ahead: false,
         ..Costs::MODEL

@@ -4,12 +4,13 @@ use crate::check::CheckRequest;
 use crate::check::finish::{CheckReport, verdict_of};
 use crate::check::report::{EngineReport, Finding};
 use crate::counterexample::finish::Finished;
-use crate::explore::{Exploration, SearchStats};
+use crate::explore::Exploration;
 use crate::observer::Observer;
 use crate::protocol::Saved;
 use crate::report::{CounterexampleReport, ExploreReport, SimulateReport, SystemReport};
 use crate::scenario::Scenario;
 use crate::scenario::facts::Facts;
+use crate::scenario::missed::Missed;
 use crate::shrink::Effort;
 use crate::simulate::{Campaign, Measured, PacedRuns, Simulation};
 use crate::system::CheckedBy;
@@ -57,8 +58,16 @@ impl CheckReport {
         only: Option<&str>,
         observer: &dyn Observer,
     ) -> ExploreReport {
-        let CheckReport { scenario, finding: Finding::Explored(explored), facts, .. } = self else {
-            unreachable!("the request was for a search");
+        let CheckReport { scenario, finding, facts, .. } = self;
+        let (explored, evidence) = match finding {
+            Finding::Explored(explored) => {
+                let evidence = explored.evidence.clone();
+                (*explored, evidence)
+            }
+            Finding::Joined(joined) => (joined.searched, joined.evidence),
+            Finding::Simulated(..) | Finding::Unfinished(_) => {
+                unreachable!("the request was for a search")
+            }
         };
         let render = |it: &Finished| CounterexampleReport::new(&it.scenario, &it.file, observer);
         let marks = explored.marks.iter().map(|(mark, times)| (mark.to_string(), *times));
@@ -66,7 +75,8 @@ impl CheckReport {
         ExploreReport {
             system: SystemReport::of(&scenario).only(only),
             // Each counterexample has its own reason, so this is the one before shrinking.
-            verdict: verdict_of(&scenario, &explored.evidence, CheckedBy::Exploration),
+            verdict: verdict_of(&scenario, &evidence, CheckedBy::Exploration),
+            rows: facts.rows.clone(),
             states: explored.states,
             transitions: explored.transitions,
             depth: explored.depth(),
@@ -77,13 +87,14 @@ impl CheckReport {
             marks: collect_by_insert(marks),
             quiet: explored.quiet,
             recovers: with_owned_names(&explored.recovers),
-            untested: to_strings(&facts.notes),
+            untested: describe_untested(&facts),
             waypoints: with_owned_names(&explored.waypoints),
             counterexamples: self.counterexamples.iter().map(render).collect(),
             levels: explored.levels,
             recovery: explored.recovery,
             coverage: explored.coverage,
-            searched: SearchStats { facts, ..explored.searched },
+            searched: explored.searched,
+            facts,
         }
     }
 
@@ -102,6 +113,7 @@ impl CheckReport {
         let report = SimulateReport {
             system: SystemReport::of(&scenario).only(campaign.only.as_deref()),
             verdict: verdict_of(&scenario, &simulated.evidence, CheckedBy::Simulation),
+            rows: facts.rows.clone(),
             seed: campaign.seed,
             runs: simulated.runs,
             plans: campaign.plans.in_words(),
@@ -111,7 +123,7 @@ impl CheckReport {
             tally: simulated.tally,
             goals: with_owned_names(&simulated.goals),
             marks: simulated.marks,
-            untested: to_strings(&facts.notes),
+            untested: describe_untested(&facts),
             unserved: simulated.one_unserved.map(|before| campaign.first + before),
             digest: format!("{:016x}", simulated.digest),
             measured: Measured::in_scenario(&scenario, &simulated.measures),
@@ -120,6 +132,11 @@ impl CheckReport {
         };
         (report, simulated.paced, facts)
     }
+}
+
+fn describe_untested(facts: &Facts) -> Vec<String> {
+    let unexercised = facts.summary.unexercised.iter().map(Missed::to_warning);
+    to_strings(&facts.notes).into_iter().chain(unexercised).collect()
 }
 
 fn with_owned_names<T: Copy>(pairs: &[(&'static str, T)]) -> Vec<(String, T)> {

@@ -11,6 +11,7 @@ use crate::check::sampling::Sampling;
 use crate::check::scheduler::Round;
 use crate::check::search::Search;
 use crate::check::state::CheckState;
+use crate::check::suggestion::is_safety;
 use crate::check::turn::{COSTLY_DEPTH, Ending, Turn};
 use crate::check::wider::WiderSearch;
 use crate::check::{CheckError, CheckRequest};
@@ -235,7 +236,11 @@ impl Check {
             && self.state.main.is_too_large()
             && !self.state.is_violated()
             && !self.state.sampling.iter().any(Sampling::has_undecided_run);
-        if has_advice && let Some(climb) = &mut self.state.climb {
+        let lacks_safety = self.state.lacks_proof().any(is_safety);
+        if has_advice
+            && lacks_safety
+            && let Some(climb) = &mut self.state.climb
+        {
             let work = self.state.schedule.budget.climb / SUGGESTION_DIVISOR;
             climb.add_suggestion(&self.state.request, work, observer);
         }
@@ -273,7 +278,7 @@ impl Check {
         if !matches!(conclusion.finding, Finding::Unfinished(_)) {
             self.state.main.stop();
         }
-        self.state.report(conclusion, observer)
+        self.state.report(conclusion)
     }
 
     fn conclude_all_engines(&mut self, observer: &mut dyn Observer) -> Conclusion {

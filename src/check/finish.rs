@@ -3,13 +3,14 @@
 
 use std::fmt;
 
-use crate::check::gaps::Gaps;
+use crate::check::joined::Joined;
 use crate::check::known::Occurrences;
 use crate::check::report::{CheckSize, EngineReport, Finding};
 use crate::check::request::Preset;
 use crate::check::{CheckRequest, Warnings};
 use crate::counterexample::findings::{finish_search, finish_simulation};
 use crate::counterexample::finish::{Finished, Given, Shrinking};
+use crate::counterexample::undecided::finish_searched;
 use crate::counterexample::{Counterexample, FoundBy};
 use crate::explore::Exploration;
 use crate::observer::Observer;
@@ -19,12 +20,15 @@ use crate::report::limitations::{
 };
 use crate::scenario::Violation;
 use crate::scenario::facts::{Facts, Note};
+use crate::scenario::rows::{Method, Row, Status, Withheld};
 use crate::scenario::summary::Summary;
-use crate::scenario::verdict::{Evidence, Omission, Verdict};
+use crate::scenario::text::intern;
+use crate::scenario::verdict::{Evidence, Verdict};
 use crate::simulate::{Campaign, Failure, Simulation};
 use crate::system::CheckedBy;
 use crate::system::replay::exceeded_bounds;
 use crate::system::untyped::AnyScenario;
+use crate::util::lists::without_repeats;
 use crate::util::words::to_strings;
 
 /// The result of a request, whose violations are confirmed and shrunk.
@@ -45,8 +49,6 @@ pub(crate) struct CheckReport {
     pub(crate) size: CheckSize,
     /// Whether the verdict covers both searches and simulation.
     pub(super) has_all_engines: bool,
-    /// What the result then lacks, apart from a proof.
-    pub(super) gaps: Gaps,
     /// The first violation that was set aside as known.
     known: Option<Violation>,
     pub(crate) warnings: Warnings,
@@ -79,6 +81,11 @@ impl EngineReport {
                 let size = self.sampled.with_search(explored);
                 (confirmed, explored.evidence.clone(), size, CheckedBy::Exploration)
             }
+            Finding::Joined(joined) => {
+                let size = self.sampled.with_search(&joined.searched);
+                let finished = finish_joined(&scenario, joined, given, observer);
+                (finished, joined.evidence.clone(), size, CheckedBy::Exploration)
+            }
             Finding::Simulated(campaign, simulated) => {
                 scenario = simulation.applied_to(&self.declared);
                 let runs = (&*campaign, &mut **simulated);
@@ -93,10 +100,6 @@ impl EngineReport {
         evidence.violation =
             counterexamples.first().map(Finished::violation).or(evidence.violation);
 
-        let mut gaps = self.gaps;
-        let is_refusal = |omission: &&Omission| matches!(omission, Omission::Unconfirmed { .. });
-        gaps.omitted.splice(..0, evidence.omitted.iter().filter(is_refusal).cloned());
-
         let mut report = CheckReport {
             verdict: verdict_of(&scenario, &evidence, by),
             scenario,
@@ -107,7 +110,6 @@ impl EngineReport {
             facts,
             size,
             has_all_engines: self.summary.is_some(),
-            gaps,
             known: None,
             warnings: Warnings::default(),
             may_have_knockouts: false,
@@ -116,6 +118,7 @@ impl EngineReport {
             report.add_other_engines(summary);
         }
         report.add_known(&self.known, request);
+        report.keep_violated_rows();
         if !report.verdict.holds() && report.evidence.violation.is_none() {
             report.add_cause();
         }
@@ -157,9 +160,23 @@ fn confirm_search(
     }
     let counterexamples = finish_search(explored, scenario, given, max, observer);
 
-    let mut facts = explored_facts(scenario, explored);
-    facts.summary = Summary::of_search(scenario, explored, only);
+    let mut facts = explored_facts(scenario, explored, explored.facts.clone(), &explored.evidence);
+    facts.rows = explored.rows(scenario, only);
+    facts.summary.add_search(scenario, explored);
     Finishing { counterexamples, failures: Vec::new(), facts }
+}
+
+/// Shrinks the undecided runs of a result without a violation.
+fn finish_joined(
+    scenario: &AnyScenario,
+    Joined { searched, evidence, facts, .. }: &mut Joined,
+    given: Given<'_>,
+    observer: &mut dyn Observer,
+) -> Finishing {
+    finish_searched(facts, given, observer);
+    let mut facts = explored_facts(scenario, searched, facts.clone(), evidence);
+    facts.summary.add_search(scenario, searched);
+    Finishing { counterexamples: Vec::new(), failures: Vec::new(), facts }
 }
 
 /// Finishes the failed runs of a simulation of `scenario`, and removes those that are not confirmed.
@@ -208,14 +225,37 @@ impl CheckReport {
 
     /// Adds what the engines of a default check have shown together.
     fn add_other_engines(&mut self, summary: Summary) {
-        let lacks_only_proof = matches!(self.finding, Finding::Explored(_))
-            && self.evidence.violation.is_none()
-            && self.gaps.is_empty();
-        self.facts.summary = Summary { lacks_only_proof, ..summary };
+        self.facts.summary = Summary {
+            lacks_only_proof: self.finding.lacks_only_proof(),
+            unexercised: std::mem::take(&mut self.facts.summary.unexercised),
+            ..summary
+        };
 
         if let Some(Finished { scenario, file, .. }) = self.counterexamples.first() {
             explain_why_search_missed(scenario, file, &mut self.facts);
         }
+    }
+
+    /// Replaces the rows with those of the violations, if there are any. The engines have stopped there.
+    fn keep_violated_rows(&mut self) {
+        let Some(violation) = &self.evidence.violation else { return };
+        let method = |found_by: &FoundBy| match found_by {
+            FoundBy::Simulate { .. } => Method::Simulation,
+            _ => Method::Search,
+        };
+        let row = |name: &str, method| Row::new(intern(name), method, Status::Violated, &[]);
+
+        let mut rows = Vec::new();
+        for Finished { file, .. } in &self.counterexamples {
+            rows.push(row(&file.invariant, method(&file.found_by)));
+        }
+        // A handler that is not deterministic has no counterexample.
+        if rows.is_empty() {
+            let is_search = self.finding.searched().is_some();
+            let method = if is_search { Method::Search } else { Method::Simulation };
+            rows.push(row(&violation.invariant, method));
+        }
+        self.facts.rows = without_repeats(rows);
     }
 
     /// Says where the known violations have occurred.
@@ -238,8 +278,9 @@ impl CheckReport {
         let has_failed = |name: &str| violations.iter().any(|known| known.invariant == name);
         self.facts.notes.extend(notes.into_iter().map(Note::Other));
         self.facts.properties.retain(|(name, _)| !has_failed(name));
-        for claim in &mut self.facts.summary.claims {
-            claim.has_known_violation = !violations.is_empty();
+        if !violations.is_empty() {
+            let rows = self.facts.rows.iter_mut();
+            rows.for_each(|row| row.withheld.push(Withheld::AfterKnownViolations));
         }
         self.known = violations.into_iter().next();
     }
@@ -258,6 +299,7 @@ impl CheckReport {
 
             let (before, shrinking) = (file.steps_taken(), Shrinking::default());
             self.counterexamples = vec![Finished { scenario, file, before, shrinking }];
+            self.keep_violated_rows();
         }
         self.warnings = warnings;
     }

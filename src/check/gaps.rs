@@ -3,22 +3,17 @@
 use crate::check::climb::{Climb, Probe};
 use crate::check::sampling::Sampling;
 use crate::check::state::CheckState;
-use crate::check::turn::OUT_OF_BUDGET;
-use crate::explore::Exploration;
-use crate::observer::Observer;
-use crate::scenario::facts::PropertyStatus;
-use crate::scenario::verdict::Omission;
-use crate::util::lists::distinct;
+use crate::scenario::missed::{Missed, Seen};
+use crate::scenario::rows::{PropertyStatus, Row};
+use crate::util::lists::without_repeats;
 
-/// What a result lacks, apart from a search of the whole scenario.
-#[derive(Default)]
+/// What a result lacks, apart from its omissions.
+#[derive(Clone, Default)]
 pub(crate) struct Gaps {
-    /// The work that was cut off or left undecided.
-    pub(super) omitted: Vec<Omission>,
     /// What a search has ended without reaching.
-    pub(super) unreachable: Vec<String>,
-    /// The goals and the waypoint that no engine has reached.
-    pub(super) missed_goals: Vec<String>,
+    pub(super) unreachable: Vec<Missed>,
+    /// What else a pass needs, and no engine has reached.
+    pub(super) unreached: Vec<Missed>,
     /// Sentences on what else no engine has covered.
     pub(super) uncovered: Vec<String>,
     /// Whether that search is known to be endless.
@@ -27,57 +22,43 @@ pub(crate) struct Gaps {
 
 impl Gaps {
     pub(crate) fn is_empty(&self) -> bool {
-        let Gaps { omitted, unreachable, missed_goals, uncovered, .. } = self;
-        omitted.len() + unreachable.len() + missed_goals.len() + uncovered.len() == 0
+        self.unreachable.is_empty() && self.unreached.is_empty() && self.uncovered.is_empty()
+    }
+
+    pub(super) fn missed(&self) -> impl Iterator<Item = &Missed> {
+        self.unreachable.iter().chain(&self.unreached)
     }
 }
 
 impl CheckState {
-    pub(super) fn gaps_of(&self, explored: &Exploration, observer: &dyn Observer) -> Gaps {
-        let mut expected = self.unsearchable();
-        expected.push(Omission::Stopped(OUT_OF_BUDGET.into()));
-        let mut omitted = Vec::from_iter(self.required_stop(observer).map(Omission::Stopped));
-        omitted
-            .extend(explored.evidence.omitted.iter().filter(|it| !expected.contains(it)).cloned());
+    pub(super) fn gaps(&self, rows: &[Row]) -> Gaps {
+        let unreachable = self.decisive(&self.impossible(), Seen::Everything);
 
-        let results = self.searches().filter_map(|search| search.result.as_ref());
-        let unreachable = results.chain([explored]).flat_map(|result| &result.evidence.unreached);
-        let unreachable = unreachable.filter(|what| !self.is_left_to_runs(what));
-        let missed_goals = self.missed_goals().map(str::to_string);
+        let mut unreached = Vec::from_iter(self.missed_waypoint());
+        unreached.extend(self.missed_goals().map(Missed::Goal));
+        let unseen = self.decisive(&self.missed(), Seen::Sample).into_iter();
+        unreached.extend(unseen.filter(|miss| !miss.is_needed_by_copies()));
+        unreached.extend(self.missed_by_runs());
+        unreached.retain(|miss| !unreachable.contains(miss));
+
         Gaps {
-            omitted,
-            unreachable: distinct(unreachable.cloned()),
-            missed_goals: self.missed_waypoint().into_iter().chain(missed_goals).collect(),
-            uncovered: self.uncovered(),
+            unreachable,
+            unreached: without_repeats(unreached),
+            uncovered: self.uncovered(rows),
             grows_forever: self.grows_forever(),
         }
     }
 
-    /// Says what no engine has covered, even in part.
-    pub(super) fn gaps(&self) -> impl Iterator<Item = String> {
-        let describe = |goal| format!("no search or simulated run reached `{goal}`");
-        self.missed_goals().map(describe).chain(self.uncovered())
-    }
-
-    /// Returns whether the simulation has reached what a search may have missed for lack of requests.
-    pub(super) fn is_left_to_runs(&self, what: &str) -> bool {
-        let goal = self.scenario.goals.iter().find(|goal| goal.name == what);
-        let has_reached = |sampling: &Sampling| match goal {
-            Some(goal) => sampling.has_reached(goal.name),
-            None => sampling.is_exercised(),
-        };
-        let lacks_requests = self.lacks_scripts() && self.request.runs.is_none();
-        (lacks_requests || self.scenario.may_need_other_inputs(what))
-            && self.sampling.iter().any(has_reached)
-            && self.missed_waypoint().is_none_or(|waypoint| waypoint != what)
-    }
-
-    /// Names the first waypoint that the search has not reached. No simulated run makes up for that.
-    fn missed_waypoint(&self) -> Option<String> {
-        let facts = self.main.result.as_ref().map(|result| &result.searched.facts);
-        match facts.and_then(|facts| facts.furthest_run.as_ref()) {
-            Some(run) => run.unreached(),
-            None => self.scenario.has_outline().then(|| "the end of the outline".to_string()),
+    /// Returns what the simulated runs have missed, although no search makes up for them.
+    pub(super) fn missed_by_runs(&self) -> Vec<Missed> {
+        let Some(sampling) = &self.sampling else { return Vec::new() };
+        // Requested runs must reach the goals by themselves, and only runs test a strategy's inputs.
+        if let Some(simulated) = sampling.requested_result() {
+            self.decisive(&simulated.missed, Seen::Sample)
+        } else if self.scenario.has_random_inputs() {
+            sampling.unexercised()
+        } else {
+            Vec::new()
         }
     }
 
@@ -85,17 +66,17 @@ impl CheckState {
         self.scenario.goals.iter().map(|goal| goal.name).filter(|goal| !self.has_reached(goal))
     }
 
-    fn uncovered(&self) -> Vec<String> {
-        let mut gaps = Vec::new();
+    fn uncovered(&self, rows: &[Row]) -> Vec<String> {
+        let (mut gaps, properties) = (Vec::new(), self.properties(rows));
 
         // Panics are checked even if there is no property.
         let has_ended = self.searches().any(|search| search.has_ended)
             || self.climb.iter().any(|climb| climb.chosen().next().is_some());
-        if self.properties().is_empty() && !has_ended && !self.has_sampled_all() {
+        if properties.is_empty() && !has_ended && !self.has_sampled_all() {
             gaps.push("no search or simulated run has ended".to_string());
         }
 
-        for (name, status) in self.properties() {
+        for (name, status) in properties {
             if let Some(why) = self.why_uncovered(name, status) {
                 gaps.push(format!("`{name}` is not covered: {why}"));
             }
@@ -116,7 +97,8 @@ impl CheckState {
         if invariant.is_some_and(|it| self.has_searched(it)) {
             return None;
         }
-        let is_sampled = status == PropertyStatus::Sampled;
+        let is_sampled = status == PropertyStatus::Sampled
+            || self.sampling.iter().any(|sampling| sampling.has_sampled(property));
 
         if let (Some(invariant), Some(climb)) = (invariant, &self.climb) {
             // Without simulated runs, narrower bounds must still allow each kind of fault.

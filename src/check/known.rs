@@ -31,7 +31,7 @@ impl CheckState {
         let occurrences = |known: &KnownViolation| {
             let matches =
                 |found: &&Violation| KnownViolation::find([known], &self.scenario, found).is_some();
-            let searched = results.iter().flat_map(|it| &it.searched.facts.known).find(matches);
+            let searched = results.iter().flat_map(|it| &it.facts.known).find(matches);
             let runs =
                 Vec::from_iter(self.sampling.iter().flat_map(Sampling::known).filter(matches));
             Occurrences {

@@ -8,9 +8,10 @@
 //! - `drivers` finds what keeps a search from ending, and `climb` then searches within narrower
 //!   `bounds`. `wider` searches a service beyond the bounds of its scheduler.
 //! - `state` holds the engines and their results. Only `engines` changes it.
-//! - `report` says what was found, `gaps` what was not covered, and `advice` what to try next.
-//!   `notes` joins the notes of the engines, and `known` the violations that they have set aside.
-//! - `finish` confirms and shrinks a finding, and derives its verdict. `summary` says what that claims,
+//! - `report` says what was found. Without a violation, `joined` has the result of all engines: their
+//!   `rows`, what they have `missed`, their `notes`, and the violations that they have set aside as
+//!   `known`. `gaps` says what none has covered, and `advice` what to try next.
+//! - `finish` confirms and shrinks a finding, and derives its verdict. `summary` words the size of the work,
 //!   and `cause` why it is no pass. `data` converts it for JSON, and `error` says why there is none.
 //! - `warnings` says what the scenario of a pass did not ask.
 //! - `fix` judges whether the violations of saved counterexamples are gone, by `confirmed` reports.
@@ -31,11 +32,14 @@ mod finish;
 pub(crate) mod fix;
 mod gaps;
 mod jobs;
+mod joined;
 mod known;
+mod missed;
 mod notes;
 pub mod print;
 pub(crate) mod report;
 mod request;
+mod rows;
 mod run;
 mod sampling;
 pub(crate) mod scheduler;
@@ -51,5 +55,6 @@ pub(crate) use error::CheckError;
 pub(crate) use finish::CheckReport;
 pub use request::{CheckRequest, Engine};
 pub(crate) use run::run;
+use run::run_unchecked;
 use scheduler::check_scenario;
 pub use warnings::{WarningRequest, Warnings};

@@ -23,15 +23,10 @@ impl CheckState {
         let is_exhaustive = self.main.engine_notes().is_some();
 
         for note in engines.iter().flat_map(|engine| &engine.notes).cloned() {
-            let joined = if !note.is_about_unexercised() {
-                Some(note)
-            } else if is_exhaustive {
-                // The main search has said what its proof has not exercised.
-                None
-            } else {
-                engines.iter().try_fold(note, |note, engine| engine.agreed_part(note))
-            };
-            if let Some(note) = joined.filter(|note| !notes.contains(note)) {
+            // A main search that has ended has said what its proof has not exercised.
+            let holds_for_all = !note.is_about_unexercised()
+                || !is_exhaustive && engines.iter().all(|engine| engine.agrees(&note));
+            if holds_for_all && !notes.contains(&note) {
                 notes.push(note);
             }
         }
@@ -50,7 +45,7 @@ impl Search {
     /// Returns `None` unless the search has visited every state.
     fn engine_notes(&self) -> Option<EngineNotes<'_>> {
         let result = self.result.as_ref()?;
-        let notes = result.searched.facts.notes.clone();
+        let notes = result.facts.notes.clone();
         (result.completed.is_none() && !result.levels.is_empty())
             .then_some(EngineNotes { scenario: &self.scenario, notes })
     }
@@ -59,40 +54,16 @@ impl Search {
 impl Note {
     /// Returns whether another engine may have exercised what this note names.
     pub(crate) fn is_about_unexercised(&self) -> bool {
-        matches!(
-            self,
-            Note::NoInvariant
-                | Note::NoGoal
-                | Note::IdleMonitors(_)
-                | Note::NeverQuiescent(_)
-                | Note::NeverAccepted { .. }
-        )
+        matches!(self, Note::NoInvariant | Note::NoGoal | Note::NeverQuiescent(_))
     }
 }
 
 impl EngineNotes<'_> {
-    /// Returns the part of `note` that this engine has not exercised either.
-    fn agreed_part(&self, note: Note) -> Option<Note> {
-        let lacks = |name| self.scenario.find_invariant(name).is_none();
+    /// Returns whether this engine has not exercised what `note` names either.
+    fn agrees(&self, note: &Note) -> bool {
         match note {
-            Note::IdleMonitors(mut names) => {
-                names.retain(|name| lacks(name) || self.has_idle_monitor(name));
-                (!names.is_empty()).then_some(Note::IdleMonitors(names))
-            }
-            Note::NeverQuiescent(name) if lacks(name) => Some(note),
-            // Only the note of the engine that got furthest in the script remains.
-            Note::NeverAccepted { client, first, .. } => {
-                let includes = |own: &Note| {
-                    matches!(own, Note::NeverAccepted { client: of, first: from, .. }
-                        if *of == client && *from <= first)
-                };
-                self.notes.iter().any(includes).then_some(note)
-            }
-            note => self.notes.contains(&note).then_some(note),
+            Note::NeverQuiescent(name) if self.scenario.find_invariant(name).is_none() => true,
+            note => self.notes.contains(note),
         }
-    }
-
-    fn has_idle_monitor(&self, name: &str) -> bool {
-        self.notes.iter().any(|it| matches!(it, Note::IdleMonitors(idle) if idle.contains(&name)))
     }
 }

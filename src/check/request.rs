@@ -46,6 +46,8 @@ pub struct CheckRequest {
     pub(super) states: Option<usize>,
     /// Whether to add searches that only improve the suggested bounds.
     pub(super) improves_advice: bool,
+    /// Whether the scenario is a variant that a short check or the check of a fix has made.
+    pub(super) is_variant: bool,
     /// Whether a search that nears its end may exceed its budget.
     pub(super) finishes_searches: bool,
     /// The violations that a simulation continues past. In a default check, the protocol has them too.
@@ -89,6 +91,7 @@ impl Default for CheckRequest {
             only: None,
             states: None,
             improves_advice: true,
+            is_variant: false,
             finishes_searches: true,
             known: Vec::new(),
             shrinking: Some(Effort::default()),

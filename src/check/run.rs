@@ -17,6 +17,17 @@ pub(crate) fn run(
     request: &CheckRequest,
     observer: &mut dyn Observer,
 ) -> Result<CheckReport, CheckError> {
+    scenario.check_wipes().map_err(CheckError::refused)?;
+    run_unchecked(scenario, timer_type, request, observer)
+}
+
+/// Like [`run`], for the scenario of a stored file, whose faults are never refused.
+pub(super) fn run_unchecked(
+    scenario: &AnyScenario,
+    timer_type: &'static str,
+    request: &CheckRequest,
+    observer: &mut dyn Observer,
+) -> Result<CheckReport, CheckError> {
     let found = find(scenario, timer_type, request, observer)?;
     let pass = found.pass();
     let mut report = found.finish(request, observer);

@@ -14,6 +14,7 @@ use crate::check::{CheckError, CheckRequest};
 use crate::observer::{LimitReached, Observer, grace_for};
 use crate::report::limitations::simulated_pass_notes;
 use crate::scenario::facts::{Note, UndecidedRun};
+use crate::scenario::missed::{Missed, Seen};
 use crate::scenario::simulation::{DEFAULT_PHASE, DEFAULT_STEPS};
 use crate::scenario::verdict::Omission;
 use crate::scenario::{InvariantKind, Violation};
@@ -146,7 +147,7 @@ impl Sampling {
         if self.requested.is_some() {
             return Ok(());
         }
-        self.scenario().validate().map_err(CheckError::refused)?;
+        self.scenario().check_settings().map_err(CheckError::refused)?;
         check_prefix(self.scenario()).map_err(CheckError::refused)?;
         self.costs = Costs::of(self.scenario());
 
@@ -404,12 +405,10 @@ impl Sampling {
         self.series[0].has_runs()
     }
 
-    /// Returns the properties that only some of the runs check, and the number of those runs.
-    pub(super) fn partly_sampled(&self) -> Option<(Vec<&'static str>, u64)> {
-        let safety = self.series.get(1).filter(|series| series.has_runs())?;
-        let mut names = self.scenario().property_names();
-        names.retain(|name| !safety.scenario.property_names().contains(name));
-        Some((names, self.series[0].simulated().map_or(0, all_runs)))
+    /// Returns each series that has runs, with its copy of the scenario.
+    pub(super) fn with_runs(&self) -> impl Iterator<Item = (&AnyScenario, &Simulation)> {
+        let series = self.series.iter().filter(|series| series.has_runs());
+        series.filter_map(|series| Some((&series.scenario, series.simulated()?)))
     }
 
     /// Returns whether a run has reached this goal.
@@ -423,12 +422,11 @@ impl Sampling {
     }
 
     /// Returns what the runs with every property have not reached, apart from goals.
-    pub(super) fn unexercised(&self) -> Vec<String> {
-        let Some(Simulation { goals, evidence, .. }) = self.series[0].simulated() else {
-            return Vec::new();
-        };
-        let is_goal = |name: &String| goals.iter().any(|(goal, _)| goal == name);
-        evidence.unreached.iter().filter(|name| !is_goal(name)).cloned().collect()
+    pub(super) fn unexercised(&self) -> Vec<Missed> {
+        let Some((campaign, simulated)) = &self.series[0].result else { return Vec::new() };
+        let missed =
+            self.scenario().decisive(&simulated.missed, Seen::Sample, campaign.only.as_deref());
+        missed.into_iter().filter(|miss| !matches!(miss, Missed::Goal(_))).cloned().collect()
     }
 
     fn truncated_runs(&self) -> u64 {

@@ -6,10 +6,11 @@ use crate::check::jobs::Basis;
 use crate::check::turn::{Ending, Turn};
 use crate::check::{CheckError, CheckRequest};
 use crate::explore::paused::PausedSearch;
-use crate::explore::proof::Proof;
 use crate::explore::{Exploration, ExploreOptions, reducible_part};
 use crate::observer::Observer;
 use crate::scenario::facts::{Facts, StopReason};
+use crate::scenario::missed::{BudgetedFault, Missed};
+use crate::scenario::rows::Status;
 use crate::scenario::verdict::Omission;
 use crate::system::untyped::{AnyInvariant, AnyScenario};
 
@@ -187,8 +188,12 @@ impl Search {
         }
     }
 
-    fn record(&mut self, explored: Exploration, is_cut_off: bool) {
+    fn record(&mut self, mut explored: Exploration, is_cut_off: bool) {
         let is_violated = !explored.found.is_empty();
+        if self.skips_drops && explored.facts.is_exhaustive() && !explored.facts.could_drop {
+            explored.facts.missed.push(Missed::Fault(BudgetedFault::Drop));
+        }
+
         self.has_ended = !is_cut_off || is_violated || explored.evidence.omitted.is_empty();
         // A reduced search may spend its whole budget on preparations.
         let reach = |it: &Exploration| (!it.levels.is_empty(), it.completed.unwrap_or(u32::MAX));
@@ -204,7 +209,7 @@ impl Search {
         let mut turn = Turn::new(observer, work, Ending::Stop);
         turn.wants_growth_hint = true;
         let explored = self.options.clone().reduce(false).explore(&self.searched(), &mut turn);
-        explored.ok()?.searched.facts.growth_hint
+        explored.ok()?.facts.growth_hint
     }
 
     /// Returns the result, if it has a violation.
@@ -220,7 +225,7 @@ impl Search {
     /// Returns what has stopped the search, unless that was the end of its budget.
     pub(super) fn early_stop(&self) -> Option<&Omission> {
         let explored = self.result.as_ref().filter(|_| self.has_ended)?;
-        explored.evidence.omitted.iter().find(|it| is_stop(it, &explored.searched.facts))
+        explored.evidence.omitted.iter().find(|it| is_stop(it, &explored.facts))
     }
 
     /// Returns whether the search has left nothing out.
@@ -228,18 +233,17 @@ impl Search {
         self.result.as_ref().is_some_and(|explored| explored.evidence.omitted.is_empty())
     }
 
-    pub(super) fn proof_of(&self, invariant: &AnyInvariant) -> Option<Proof> {
-        self.result.as_ref()?.proof_of(&self.scenario, invariant.name)
-    }
-
-    /// Returns whether the search has checked this invariant to the end.
+    /// Returns whether the search has checked this invariant to the end, whether or not its subject has
+    /// occurred.
     pub(super) fn proves(&self, invariant: &AnyInvariant) -> bool {
-        matches!(self.proof_of(invariant), Some(Proof::AllStates | Proof::AllBehaviours))
+        let extent =
+            self.result.as_ref().map(|result| result.extent_of(&self.scenario, invariant.name));
+        matches!(extent, Some(Status::Proved | Status::OneSchedule))
     }
 }
 
 fn size_limit(explored: &Exploration) -> Option<&StopReason> {
-    let stop = explored.searched.facts.stop.as_ref();
+    let stop = explored.facts.stop.as_ref();
     stop.filter(|stop| {
         matches!(
             stop,
@@ -250,5 +254,6 @@ fn size_limit(explored: &Exploration) -> Option<&StopReason> {
 
 /// Returns whether an omission says only that the search with these facts was stopped.
 pub(super) fn is_stop(omission: &Omission, facts: &Facts) -> bool {
-    matches!(omission, Omission::Stopped(_)) || facts.stopped_recovery.contains(omission)
+    matches!(omission, Omission::Stopped(_) | Omission::OutOfBudget)
+        || facts.stopped_recovery.contains(omission)
 }

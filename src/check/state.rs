@@ -96,7 +96,7 @@ impl CheckState {
 
     /// Returns whether the search has used 0 as a stand-in for the values of `Outbox::sample`.
     fn has_samples(&self) -> bool {
-        self.main.result.iter().any(|result| result.searched.facts.has_samples)
+        self.costs().runs_for_samples && self.main.result.iter().any(|it| it.facts.has_samples)
     }
 
     pub(super) fn has_sampled_all(&self) -> bool {
@@ -142,7 +142,7 @@ impl CheckState {
     pub(super) fn has_endless_search(&self) -> bool {
         let budget = u128::from(self.schedule.budget.work);
         let (depth, work) = (u128::from(self.main.depth), u128::from(self.main.work));
-        let is_reduced = self.main.result.iter().any(|it| it.searched.facts.is_reduced());
+        let is_reduced = self.main.result.iter().any(|it| it.facts.is_reduced());
         self.costs().history == History::None
             && self.diagnosis.as_ref().is_some_and(Diagnosis::seems_endless)
             && self.may_be_endless()
@@ -183,7 +183,7 @@ impl CheckState {
         });
         let requests = "no search sends generated requests: add a script with Scenario::client";
         let requests = self.lacks_scripts().then(|| requests.to_string());
-        progress.chain(requests).map(Omission::Unchecked).collect()
+        progress.chain(requests).map(Omission::Unsearchable).collect()
     }
 
     pub(super) fn lacks_scripts(&self) -> bool {

@@ -1,8 +1,10 @@
 //! Chooses the bounds that a check suggests, and says what they leave untested.
 //!
 //! Bounds without a crash or a timeout hide the bugs that a test is mostly written for. If the climb
-//! could not afford those, further searches try them for safety alone. They come after all other work,
-//! and take none of its budget.
+//! could not afford those and safety lacks a proof, further searches try them for safety alone. They
+//! come after all other work, and take none of its budget.
+
+use std::ptr;
 
 use crate::check::CheckRequest;
 use crate::check::climb::{Climb, Probe};
@@ -18,6 +20,13 @@ impl Climb {
         let complete = self.chosen().find(|probe| self.keeps_crash_and_timeout(probe));
         let of_safety = self.of_safety.as_ref().filter(|it| it.search.violation().is_none());
         complete.or(of_safety).or_else(|| self.chosen().next())
+    }
+
+    /// Returns the searches that have ended with a pass, beginning with the suggested one.
+    pub(super) fn proofs(&self) -> impl Iterator<Item = &Probe> {
+        let suggested = self.suggested();
+        let is_other = move |probe: &&Probe| suggested.is_none_or(|first| !ptr::eq(first, *probe));
+        suggested.into_iter().chain(self.chosen().filter(is_other))
     }
 
     /// Unless some chosen bounds keep a crash and a timeout, spends up to this much `work` on safety
@@ -72,21 +81,25 @@ impl Climb {
         let is_left_out =
             |it: &&AnyInvariant| probe.search.scenario.find_invariant(it.name).is_none();
         let names = invariants.iter().filter(is_left_out).map(|it| format!("`{}`", it.name));
-        let without = match Vec::from_iter(names).join(" and ") {
-            names if names.is_empty() => names,
-            names => format!(", and without {names},"),
+        let (names, calls) = (Vec::from_iter(names).join(" and "), self.added(probe).calls);
+        let change = match (calls.is_empty(), names.is_empty()) {
+            (true, true) => return "With a little more budget, it would end".to_string(),
+            (true, false) => format!("without {names}"),
+            (false, true) => "with these bounds".to_string(),
+            (false, false) => format!("with these bounds, and without {names},"),
         };
 
         let left_out = self.space.left_out(&probe.counts, &probe.result().cut);
         let untested = left_out.map(|it| format!(", and tests {it}")).unwrap_or_default();
+        let calls = String::from_iter(calls.iter().map(|call| format!("\n    {call}")));
+        let end = if calls.is_empty() { "" } else { ":" };
         format!(
-            "a copy of the scenario with these bounds{without} can be searched to the end. Keep this \
-             one too, because the check of the copy has few simulated runs{untested}:\n    {}",
-            self.added(probe).calls.join("\n    ")
+            "A copy of the scenario {change} can be searched to the end. Keep this one too, because \
+             the check of the copy has few simulated runs{untested}{end}{calls}"
         )
     }
 }
 
-fn is_safety(invariant: &AnyInvariant) -> bool {
+pub(super) fn is_safety(invariant: &AnyInvariant) -> bool {
     !invariant.is_liveness() && invariant.kind() != InvariantKind::Temporal
 }

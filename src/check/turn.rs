@@ -7,9 +7,7 @@ use std::time::Duration;
 use splitbrain_invariants::interrupt::Interrupt;
 
 use crate::observer::{LimitReached, Observer, POLLS_PER_EVALUATION, PollBudget, Progress};
-
-/// The reason with which an engine stops at the end of its turn.
-pub(super) const OUT_OF_BUDGET: &str = "the search did not end within the budget";
+use crate::scenario::verdict::OUT_OF_BUDGET;
 
 /// The work that one poll of an interrupt stands for.
 const POLL_COST: u64 = 10;

@@ -40,7 +40,7 @@ impl WiderSearch {
     pub(super) fn violation(&self) -> Option<Exploration> {
         let mut result = self.search.violation()?.clone();
         let note = format!("found by a search with {}, which the check added", self.bounds);
-        result.searched.facts.notes.push(Note::Other(note));
+        result.facts.notes.push(Note::Other(note));
         Some(result)
     }
 

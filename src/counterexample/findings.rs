@@ -41,7 +41,7 @@ pub(crate) fn finish_search(
                 if refusal.is_by_replay() && searched.runtime_kind().is_model() {
                     let failure = refused.violation();
                     let run = UnreplayableRun::new(searched, &failure, &refused.trace);
-                    explored.searched.facts.unreplayable_run.get_or_insert(run);
+                    explored.facts.unreplayable_run.get_or_insert(run);
                 }
                 let remaining = explored.found.first().map(Found::violation);
                 withdraw(&mut explored.evidence, refused.violation(), &refusal, remaining);
@@ -49,7 +49,7 @@ pub(crate) fn finish_search(
             }
         }
     }
-    finish_searched(&mut explored.searched.facts, given, observer);
+    finish_searched(&mut explored.facts, given, observer);
     finished
 }
 
@@ -66,7 +66,7 @@ fn finish_found(
     // A breadth-first search of all paths from the initial state leaves nothing to shrink.
     let has_discarded = |omission: &Omission| matches!(omission, Omission::UnsoundReduction(_));
     let is_reduced =
-        explored.searched.facts.is_reduced() || explored.evidence.omitted.iter().any(has_discarded);
+        explored.facts.is_reduced() || explored.evidence.omitted.iter().any(has_discarded);
     // But inputs that it has taken from a strategy can be simplified.
     let is_from_start = explored.begun_at == 0 && !searched.has_outline();
     if is_from_start && !is_reduced && searched.scripts_from_strategy().is_none() {

@@ -17,7 +17,7 @@ pub(crate) mod listing;
 mod recorded;
 mod replay;
 mod rules;
-mod undecided;
+pub(crate) mod undecided;
 mod validate;
 
 use std::collections::BTreeMap;

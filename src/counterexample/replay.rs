@@ -46,8 +46,8 @@ impl<P: Protocol> Counterexample<P> {
 
     /// Gives sealed machines the entropy and the clocks that they had when the file was saved.
     fn with_recorded_lives<'s>(&self, mut scenario: Cow<'s, Scenario<P>>) -> Cow<'s, Scenario<P>> {
-        if scenario.forgets_machines != self.recorded.is_migrated() {
-            scenario.to_mut().forgets_machines = self.recorded.is_migrated();
+        if scenario.variant.forgets_machines != self.recorded.is_migrated() {
+            scenario.to_mut().variant.forgets_machines = self.recorded.is_migrated();
         }
         scenario
     }

@@ -23,7 +23,8 @@ pub(super) fn digest(scenario: &AnyScenario, steps: &[AnyStep]) -> Option<u32> {
         return None;
     }
 
-    let bare = AnyScenario { step_rules: StepRules::None, ..without_monitors(scenario) };
+    let mut bare = without_monitors(scenario);
+    bare.variant.step_rules = StepRules::None;
     let (mut digest, mut mail) = (0, Vec::new());
     replay_with(&bare, steps, None, &mut |step, state| {
         if let Some(step) = step {

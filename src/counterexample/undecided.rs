@@ -44,7 +44,7 @@ impl<P: Protocol> Counterexample<P> {
 }
 
 /// Shrinks the undecided runs of a search or a check, and adds their files and their advice.
-pub(super) fn finish_searched(facts: &mut Facts, given: Given<'_>, observer: &dyn Observer) {
+pub(crate) fn finish_searched(facts: &mut Facts, given: Given<'_>, observer: &dyn Observer) {
     for run in &mut facts.undecided_runs {
         if let Some(finished) = finish(run.trace(), given, observer) {
             *run = finished.to_report(given.scenario);

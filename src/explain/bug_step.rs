@@ -49,7 +49,8 @@ pub(crate) fn first_buggy_step(
 
     let (check, world) = (convergence?, &actual.state.world);
     let failure = check.failure(&buggy, &world.nodes, receivers(world))?;
-    let correct = AnyScenario { faults: failure.case.faults, ..correct.clone() };
+    let mut correct = AnyScenario { faults: failure.case.faults, ..correct.clone() };
+    correct.variant.restart_case = failure.case.variant.restart_case;
     let [with_bug, without] = [&*failure.case, &correct]
         .map(|case| check.record((case, &failure), &world.nodes, SHOWN_STEPS).first);
     let first = with_bug.iter().zip(&without).position(|(one, other)| {

@@ -6,12 +6,14 @@ use crate::explain::described::Wording;
 use crate::explain::label::displayed_act;
 use crate::explain::rendered::RenderedTrace;
 use crate::explain::renderer::render_from;
-use crate::protocol::{Act, Step};
-use crate::scenario::outline::{FurthestRun, count_happening};
+use crate::protocol::{Act, Step, World};
+use crate::scenario::outline::{
+    FurthestRun, Waypoint, count_happening, count_observed, may_begin_with_event,
+};
 use crate::system::SearchState;
 use crate::system::replay::without_monitors;
-use crate::system::starts::initial_step_count;
-use crate::system::untyped::{AnyScenario, AnyStep};
+use crate::system::starts::{initial_choices, initial_step_count};
+use crate::system::untyped::{AnyProtocol, AnyScenario, AnyStep};
 
 impl FurthestRun {
     /// Describes a run, of which `ends` has the number of steps up to each waypoint that it reaches.
@@ -28,7 +30,7 @@ impl FurthestRun {
         );
         mark(scenario, ends, steps.len(), &mut trace);
         let diagram = CompactDiagram::with_final_states(scenario, (trace, world), None).to_text();
-        FurthestRun { reached, missed, diagram, has_samples: false }
+        FurthestRun { reached, missed, diagram }
     }
 }
 
@@ -43,25 +45,53 @@ pub(super) fn mark_waypoints(scenario: &AnyScenario, steps: &[AnyStep], trace: &
     let start = prefix.map_or(0, |(_, prefix)| prefix.len()).max(initial_step_count(steps));
     let (mut state, _) = SearchState::after_trace(scenario, &steps[..start]);
 
-    let (mut ends, mut out) = (Vec::new(), scenario.outbox());
-    for end in start..=steps.len() {
-        let step = steps[start..end].last();
-        let shown = step.map(|step| as_shown(scenario, &state, step));
-        if let Some(step) = step {
-            if state.world.possible(scenario, step).is_err() {
-                break;
-            }
-            state.take(scenario, step, &mut out);
+    let mut ends =
+        vec![start; count_at_beginning(scenario, &scenario.waypoints, &steps[..start], &state)];
+    let mut out = scenario.outbox();
+    for (end, step) in (1..).zip(steps).skip(start) {
+        if state.panicked.is_some() || state.world.possible(scenario, step).is_err() {
+            break;
         }
+        let shown = as_shown(scenario, &state, step);
+        state.take(scenario, step, &mut out);
         if state.panicked.is_some() {
             break;
         }
-        let step = shown.as_ref().map(|step| (step, &out.events[..]));
+
         let nodes = (&scenario.protocol, &state.world.nodes[..]);
-        let passed = count_happening(&scenario.waypoints[ends.len()..], step, nodes);
+        let passed =
+            count_happening(&scenario.waypoints[ends.len()..], (&shown, &out.events), nodes);
         ends.resize(ends.len() + passed, end);
     }
     mark(scenario, &ends, steps.len(), trace);
+}
+
+/// Returns how many waypoints have happened where an outline begins: in `state`, after `steps`. If those
+/// are only the initial choices, the events of `start` count too.
+pub(crate) fn count_at_beginning(
+    scenario: &AnyScenario,
+    waypoints: &[Waypoint<AnyProtocol>],
+    steps: &[AnyStep],
+    state: &SearchState,
+) -> usize {
+    if state.panicked.is_some() {
+        return 0;
+    }
+
+    let mut events = Vec::new();
+    if initial_step_count(steps) == steps.len() && may_begin_with_event(waypoints) {
+        // The same choices have led to `state` without a panic.
+        let _ = World::initial(
+            scenario,
+            initial_choices(steps),
+            &mut scenario.outbox(),
+            |me, _, out| {
+                events.extend(out.events.iter().map(|event| (me, event.clone())));
+            },
+        );
+    }
+    let events = events.iter().map(|(node, event)| (*node, event));
+    count_observed(waypoints, events, (&scenario.protocol, &state.world.nodes))
 }
 
 fn mark(scenario: &AnyScenario, ends: &[usize], last: usize, trace: &mut RenderedTrace) {

@@ -7,19 +7,20 @@ use crate::explore::coverage::Coverage;
 use crate::explore::findings::{Findings, Search, SearchEnd, one_sample};
 use crate::explore::order::minimize_switches;
 use crate::explore::recovery::RecoveryResults;
-use crate::explore::{Exploration, Found, Limits, SearchStats};
+use crate::explore::{Exploration, Found, Limits, SearchStats, Symmetry};
 use crate::observer::Observer;
 use crate::protocol::Protocol;
 use crate::scenario::facts::{Facts, Note};
+use crate::scenario::missed::{BudgetedFault, Missed, Seen};
 use crate::scenario::verdict::{Evidence, Omission};
 use crate::scenario::{DETERMINISTIC, Scope, Violation};
+use crate::system::caveats::{caveats, key_caveats, weaknesses};
 use crate::system::convergence::{ConvergenceCheck, receivers};
+use crate::system::quiescence::{missed_by_livelock, returns_to_quiescence};
 use crate::system::starts::initial_step_count;
-use crate::system::untested::{
-    caveats, key_caveats, missed_by_livelock, qualify, returns_to_quiescence, untested,
-};
+use crate::system::subjects::missed_subjects;
 use crate::system::untyped::{AnyInvariant, AnyScenario, AnyStep};
-use crate::system::{CheckedBy, SearchState, Unaccepted, replay};
+use crate::system::{CheckedBy, SearchState, replay};
 use crate::util::words::{pluralize, to_strings};
 
 /// Returns the result of a search that has `ended`, and of the checks of recovery after it.
@@ -37,15 +38,18 @@ pub(super) fn conclude<'a, S: Search<'a>>(
     let is_unexpected = matches!(ended, SearchEnd::Stopped(..))
         && limits.states.is_none()
         && observer.wants_growth_hint();
-    let unaccepted = match ended {
-        SearchEnd::Exhausted => search.unaccepted(),
-        _ => Unaccepted::default(),
-    };
+    let (mut missed, mut could_drop) = (Vec::new(), false);
+    if matches!(ended, SearchEnd::Exhausted) {
+        let pending = search.pending(&prefix);
+        missed = pending.missed(scenario, &search, &prefix, limits.only.as_deref());
+        could_drop = !pending.faults.contains(&BudgetedFault::Drop);
+    }
 
     let (findings, stats) = search.finish(limits.coverage || is_unexpected);
+    let facts = Facts { missed, could_drop, ..Facts::default() };
     let conclusion =
-        Conclusion { scenario, limits, ended, prefix, states, findings, stats, recovered };
-    conclusion.draw(is_unexpected, &unaccepted)
+        Conclusion { scenario, limits, ended, prefix, states, findings, stats, recovered, facts };
+    conclusion.draw(is_unexpected)
 }
 
 /// A search that has ended, on the way to its result.
@@ -59,23 +63,22 @@ struct Conclusion<'a> {
     findings: Findings<AnyStep>,
     stats: SearchStats,
     recovered: RecoveryResults,
+    facts: Facts,
 }
 
 impl Conclusion<'_> {
     /// Returns the result. If the search `is_unexpected` in its size, that says what grows.
-    fn draw(mut self, is_unexpected: bool, unaccepted: &Unaccepted) -> Exploration {
+    fn draw(mut self, is_unexpected: bool) -> Exploration {
         self.join_recovery();
 
         // The state of a process is its whole history, which nothing merges or constrains.
-        let mut hint_in_verdict = None;
-        self.stats.facts.growth_hint = None;
         if is_unexpected
             && !self.scenario.runtime_kind().is_programs()
             && let Some(coverage) = &self.findings.coverage
         {
             let is_system = self.scenario.protocol.as_transitions().is_some();
-            hint_in_verdict = coverage.growth_hint(true, is_system);
-            self.stats.facts.growth_hint = coverage.growth_hint(false, is_system);
+            self.facts.growth_advice = coverage.growth_hint(true, is_system);
+            self.facts.growth_hint = coverage.growth_hint(false, is_system);
         }
         if !self.limits.coverage {
             self.findings.coverage = None;
@@ -87,16 +90,25 @@ impl Conclusion<'_> {
         let judged = &self.scenario.observing_order();
         self.findings.reorder_traces(judged, &self.prefix);
 
-        let mut evidence = self.evidence(hint_in_verdict);
-        let recovery = self.summarize_recovery(&mut evidence);
-
+        self.add_extent();
+        self.add_missed();
         // A search that ended early might have tested these later.
-        if matches!(self.ended, SearchEnd::Exhausted) && self.findings.found.is_empty() {
-            self.add_untested(&mut evidence, unaccepted);
+        if self.is_complete_pass() {
+            self.add_notes();
         }
         self.note_samples();
 
-        self.into_exploration(judged, evidence, recovery)
+        let evidence = self.evidence();
+        if self.is_complete_pass() {
+            let only = self.limits.only.as_deref();
+            self.facts.summary.unexercised =
+                self.scenario.indecisive(&self.facts.missed, Seen::Everything, only);
+        }
+        self.into_exploration(judged, evidence)
+    }
+
+    fn is_complete_pass(&self) -> bool {
+        matches!(self.ended, SearchEnd::Exhausted) && self.findings.found.is_empty()
     }
 
     /// Joins the results of the checks of recovery with those of the main search.
@@ -112,8 +124,12 @@ impl Conclusion<'_> {
         findings.found.append(&mut recovered.found);
         findings.unchanged_monitors.append(&mut recovered.never_opened);
 
+        let is_violated =
+            |name: &str| findings.found.iter().any(|(found, _)| found.invariant == name);
+        recovered.summaries.retain(|(name, _)| !is_violated(name));
+
         let known = findings.known.iter().flat_map(|known| known.met());
-        self.stats.facts = Facts {
+        self.facts = Facts {
             recovery: take(&mut recovered.summaries),
             known: known.chain(take(&mut recovered.known)).collect(),
             stop: match self.ended {
@@ -124,109 +140,170 @@ impl Conclusion<'_> {
             undecided_liveness: findings.liveness.omissions(scenario, limits),
             needs_order: take(&mut recovered.needs_order),
             undecided_runs: take(&mut recovered.undecided),
-            ..take(&mut self.stats.facts)
+            reduction: findings.reduction.take(),
+            has_samples: findings.has_sampled || recovered.has_samples,
+            ..take(&mut self.facts)
         };
     }
 
-    /// Returns what the search has shown and left out. `growth_hint` follows the reason for a stop.
-    fn evidence(&mut self, growth_hint: Option<String>) -> Evidence {
-        let Conclusion { scenario, limits, ended, states, .. } = *self;
-        let SearchStats { facts, fingerprint, symmetry, .. } = &mut self.stats;
-        facts.caveats.extend(fingerprint.map(|bits| Note::Fingerprints { states, bits }));
+    /// Says how far the search has come, and what that assumes.
+    fn add_extent(&mut self) {
+        let Conclusion { scenario, ended, states, .. } = *self;
+        let Conclusion { findings, stats, facts, .. } = self;
+        facts.caveats.extend(stats.fingerprint.map(|bits| Note::Fingerprints { states, bits }));
 
-        let odds = facts.caveats.first().map(|odds| format!("; {odds}")).unwrap_or_default();
-        let states = format!("{}{}", pluralize(states, "state"), symmetry.describe());
-        let mut evidence = evidence_of(scenario, limits, &self.findings, ended, &states, &odds);
-
-        if let Some(Omission::Stopped(reason)) = evidence.omitted.first_mut()
-            && let Some(hint) = growth_hint
-        {
-            *reason += &format!("; {hint}");
-        }
-        evidence.omitted.extend(self.recovered.unknown.iter().cloned());
-        evidence.omitted.extend(scenario.missing_schedules(true));
-        evidence
+        let size = format!(
+            "{}{}, {}, depth {}",
+            pluralize(states, "state"),
+            stats.symmetry.describe(),
+            pluralize(findings.transitions, "transition"),
+            findings.levels.len().saturating_sub(1)
+        );
+        facts.extent = match ended {
+            SearchEnd::Found => size,
+            SearchEnd::Stopped(_, current) => {
+                let stored = match stats.symmetry {
+                    Symmetry::Found { states, .. } => states,
+                    Symmetry::Unsought | Symmetry::None { .. } => states,
+                };
+                facts.queue = stored.checked_sub(*current).filter(|queue| *queue > 0);
+                facts.caveats.extend(key_caveats(scenario));
+                match findings.depth_of(*current) {
+                    0 => size,
+                    depth => {
+                        format!("{size}: every schedule of up to {}", pluralize(depth, "step"))
+                    }
+                }
+            }
+            SearchEnd::Exhausted => {
+                facts.queue = Some(0);
+                facts.caveats.extend(findings.liveness.covered.take().map(Note::Other));
+                facts.caveats.extend(caveats(scenario, CheckedBy::Exploration));
+                format!("{}: {size}", describe_bounds(scenario, stats))
+            }
+        };
     }
 
-    /// Describes each recovery invariant that holds, and adds that to what is covered.
-    fn summarize_recovery(&mut self, evidence: &mut Evidence) -> Vec<String> {
-        let found = &self.findings.found;
-        let bounds = &mut self.stats.facts.recovery;
-        bounds.retain(|(name, _)| found.iter().all(|(violation, _)| violation.invariant != *name));
-
-        let summaries =
-            Vec::from_iter(bounds.iter().map(|(name, bound)| format!("`{name}` {bound}")));
-        if !summaries.is_empty() {
-            evidence.covered += &format!("; after faults stop: {}", summaries.join("; "));
-        }
-        summaries
-    }
-
-    /// Adds what an exhaustive search without a violation has assumed, or has never seen.
-    fn add_untested(&mut self, evidence: &mut Evidence, unaccepted: &Unaccepted) {
+    /// Adds the goals, the subjects and the states that the search has not reached.
+    fn add_missed(&mut self) {
         let Conclusion { scenario, limits, states, .. } = *self;
-        let Conclusion { findings, recovered, prefix: path, .. } = self;
-        let facts = &mut self.stats.facts;
-        let only = limits.only.as_deref();
+        let findings = &self.findings;
+        let goals = findings.goals.iter().filter(|(_, depth)| depth.is_none());
+        let mut missed = Vec::from_iter(goals.map(|(name, _)| Missed::Goal(name)));
 
-        facts.caveats.extend(findings.liveness.covered.take().map(Note::Other));
-        facts.caveats.extend(caveats(scenario, CheckedBy::Exploration));
+        if self.facts.is_exhaustive() {
+            if let (Some(name), 0) = (scenario.quiescent_invariant(), findings.quiescent) {
+                missed.push(Missed::Other(format!("a quiescent state, where `{name}` is checked")));
+            }
+            if missed.is_empty() && findings.transitions == 0 && scenario.goals.is_empty() {
+                let nothing = "anything at all: no step is possible in the first state";
+                missed.push(Missed::Other(nothing.to_string()));
+            }
+            missed.extend(findings.liveness.unreached.iter().cloned().map(Missed::Other));
+        }
+        missed.extend(missed_subjects(
+            scenario,
+            &findings.unchanged_monitors,
+            limits.only.as_deref(),
+        ));
 
-        if let Some(missed) = missed_by_livelock(scenario, CheckedBy::Exploration)
+        if self.is_complete_pass()
+            && let Some(livelock) = missed_by_livelock(scenario, CheckedBy::Exploration)
             && !findings.became_quiescent
             && (1..states as u64).contains(&findings.quiescent)
-            && !returns_to_quiescence(scenario, path)
+            && !returns_to_quiescence(scenario, &self.prefix)
         {
-            evidence.unreached.push(missed);
+            missed.push(livelock);
         }
+        self.facts.missed.splice(..0, missed);
 
-        facts.notes = untested(scenario, &findings.unchanged_monitors, findings.became_quiescent);
+        // The step of a violation, known or not, and those after it might have had all that.
+        if !findings.found.is_empty() || !self.facts.known.is_empty() {
+            self.facts.missed.retain(Missed::is_needed_by_copies);
+        }
+    }
+
+    /// Adds the notes on an exhaustive search without a violation.
+    fn add_notes(&mut self) {
+        let Conclusion { scenario, findings, recovered, facts, .. } = self;
+        facts.notes = weaknesses(scenario, findings.became_quiescent);
         facts.notes.extend(findings.untested.drain(..).map(Note::Other));
-        facts.notes.extend(unaccepted.notes(scenario));
-        evidence.unreached.extend(unaccepted.unreached(scenario, only));
-
-        if scenario.faults.drops == 0 {
-            evidence.omitted.extend(scenario.impossible_loss(only));
+        if recovered.shifts_terms {
+            let note = "recovery assumes that no distant term is special";
+            facts.notes.push(Note::Other(note.to_string()));
         }
-        let down = if scenario.faults.wipes == 0 { replay::down_after(path) } else { Vec::new() };
-        evidence.omitted.extend(scenario.impossible_cuts(only, &down));
-
-        facts.notes.extend(recovered.notes.iter().map(|note| Note::Other(note.to_string())));
         facts.notes.extend(recovered.has_longer_runs.then_some(Note::SlowerRecovery));
         facts.notes.extend(recovered.drifting.iter().map(|name| Note::ReliesOnDelays(name)));
     }
 
-    /// Records that a handler has taken a sample, of which a search tries only one value.
+    /// Explains the stand-in that the rows name.
     fn note_samples(&mut self) {
-        if !self.findings.has_sampled {
-            return;
-        }
-        let facts = &mut self.stats.facts;
-        facts.has_samples |= self.scenario.runtime_kind().is_model();
-
-        let note = Note::Other(one_sample(self.scenario).to_string());
-        if self.findings.found.is_empty()
-            && self.scenario.protocol.leaves_out().is_none()
-            && !facts.notes.contains(&note)
+        let Conclusion { scenario, findings, facts, .. } = self;
+        if facts.has_samples
+            && findings.found.is_empty()
+            && scenario.protocol.leaves_out().is_none()
         {
-            facts.notes.push(note);
+            facts.notes.push(Note::Detail(one_sample(scenario).to_string()));
         }
     }
 
+    /// Returns what the search has found, left out and missed.
+    fn evidence(&self) -> Evidence {
+        let Conclusion { scenario, limits, findings, facts, .. } = self;
+        let only = limits.only.as_deref();
+        let is_target = |found: &&Violation| only.is_none_or(|only| found.invariant == only);
+        let found = || findings.found.iter().map(|(violation, _)| violation);
+        let violation = found().find(is_target).or(found().next()).cloned();
+
+        let mut unreached = Vec::new();
+        if facts.is_exhaustive() {
+            unreached = to_strings(&scenario.decisive(&facts.missed, Seen::Everything, only));
+        }
+        // A state that fingerprints missed may be the one that reaches it.
+        if let (Some(last), Some(odds @ Note::Fingerprints { .. })) =
+            (unreached.last_mut(), facts.caveats.first())
+        {
+            *last += &format!("; {odds}");
+        }
+        Evidence { violation, omitted: self.omitted(), unreached, ..Evidence::default() }
+    }
+
+    fn omitted(&self) -> Vec<Omission> {
+        let Conclusion { scenario, limits, findings, facts, .. } = self;
+        let stopped = |reason: &str| vec![Omission::Stopped(reason.to_string())];
+        let mut omitted = match (self.ended, &facts.growth_advice) {
+            (SearchEnd::Stopped(reason, _), Some(advice)) => {
+                stopped(&format!("{reason}; {advice}"))
+            }
+            (SearchEnd::Stopped(reason, _), None) => stopped(&reason.to_string()),
+            (SearchEnd::Found, _) if findings.found.is_empty() => {
+                stopped("the search ended at an undecided state")
+            }
+            (SearchEnd::Found, _) => stopped("the search ended at what it was looking for"),
+            (SearchEnd::Exhausted, _) => facts.undecided_liveness.clone(),
+        };
+        omitted.extend(self.recovered.unknown.iter().cloned());
+        omitted.extend(scenario.missing_schedules(true));
+
+        if self.is_complete_pass() {
+            let only = limits.only.as_deref();
+            if scenario.faults.drops == 0 {
+                omitted.extend(scenario.impossible_loss(only));
+            }
+            let may_return = scenario.faults.wipes > 0;
+            let down = if may_return { Vec::new() } else { replay::down_after(&self.prefix) };
+            omitted.extend(scenario.impossible_cuts(only, &down));
+        }
+        omitted
+    }
+
     /// `judged` is the scenario in which counterexamples replay.
-    fn into_exploration(
-        self,
-        judged: &AnyScenario,
-        evidence: Evidence,
-        recovery: Vec<String>,
-    ) -> Exploration {
-        let Conclusion { ended, prefix: path, states, mut findings, mut stats, recovered, .. } =
+    fn into_exploration(self, judged: &AnyScenario, evidence: Evidence) -> Exploration {
+        let Conclusion { ended, prefix: path, states, mut findings, recovered, mut facts, .. } =
             self;
         let begun_at = path.len();
-
-        let untested = to_strings(&stats.facts.notes);
         if findings.found.is_empty() {
-            stats.facts.notes.append(&mut findings.pass_notes);
+            facts.notes.append(&mut findings.pass_notes);
         }
 
         let levels = findings.per_level(states);
@@ -244,9 +321,7 @@ impl Conclusion<'_> {
             *marks.entry(line).or_default() += 1;
         }
 
-        Exploration {
-            verdict: evidence.verdict(),
-            evidence,
+        let mut explored = Exploration {
             completed,
             exhausted: matches!(ended, SearchEnd::Exhausted) && recovered.unknown.is_empty(),
             states,
@@ -257,14 +332,15 @@ impl Conclusion<'_> {
             marks,
             quiet: findings.quiescent,
             recovers: recovered.within,
-            recovery,
-            untested,
             found,
-            waypoints: Vec::new(),
             begun_at,
-            searched: stats,
+            searched: self.stats,
             coverage: findings.coverage.map(|coverage| Coverage { begun_at, ..coverage }),
-        }
+            facts,
+            ..Exploration::from_evidence(evidence)
+        };
+        explored.derive();
+        explored
     }
 }
 
@@ -323,87 +399,14 @@ fn continuation_marks(scenario: &AnyScenario, found: &Found) -> Vec<&'static str
     }
 }
 
-/// Returns the evidence of the main search. `states` and `odds` are parts of what it has covered.
-fn evidence_of(
-    scenario: &AnyScenario,
-    limits: &Limits,
-    findings: &Findings<AnyStep>,
-    ended: &SearchEnd,
-    states: &str,
-    odds: &str,
-) -> Evidence {
-    let target = findings.found.iter().find(|(violation, _)| {
-        limits.only.as_ref().is_none_or(|only| violation.invariant == *only)
-    });
-    let violation = target.or(findings.found.first()).map(|(failure, _)| failure.clone());
-
-    let depth = findings.levels.len().saturating_sub(1);
-    let transitions = pluralize(findings.transitions, "transition");
-    let size = format!("{states}, {transitions}, depth {depth}");
-    let mut evidence =
-        Evidence { violation, covered: format!("{size}{odds}"), ..Evidence::default() };
-
-    match ended {
-        SearchEnd::Stopped(reason, current) => {
-            if let depth @ 1.. = findings.depth_of(*current) {
-                let depth = pluralize(depth, "step");
-                evidence.covered = format!("{size}: every schedule of up to {depth}{odds}");
-            }
-            evidence
-                .covered
-                .extend(key_caveats(scenario).iter().map(|caveat| format!("; {caveat}")));
-            evidence.omitted.push(Omission::Stopped(reason.to_string()));
-        }
-        SearchEnd::Found if findings.found.is_empty() => {
-            let reason = "the search ended at an undecided state".to_string();
-            evidence.omitted.push(Omission::Stopped(reason));
-        }
-        SearchEnd::Found => {
-            let reason = "the search ended at what it was looking for".to_string();
-            evidence.omitted.push(Omission::Stopped(reason));
-        }
-        SearchEnd::Exhausted => {
-            evidence.unreached = missing(scenario, findings);
-            if evidence.unreached.is_empty()
-                && findings.transitions == 0
-                && scenario.goals.is_empty()
-            {
-                let nothing = "anything at all: no step is possible in the first state";
-                evidence.unreached.push(nothing.to_string());
-            }
-
-            let within = match odds {
-                "" => "exhaustively within these bounds",
-                _ => "within these bounds, unless fingerprints collided",
-            };
-            let after = if scenario.prefix.is_some() { " after the named prefix" } else { "" };
-            let runs = if scenario.has_outline() {
-                ", only for the runs that follow the outline"
-            } else {
-                ""
-            };
-            evidence.covered = format!("{within}{after}{runs}: {size}{odds}");
-
-            findings.liveness.add_to(&mut evidence, scenario, limits);
-        }
-    }
-
-    if matches!(ended, SearchEnd::Exhausted) {
-        qualify(scenario, CheckedBy::Exploration, &findings.unchanged_monitors, &mut evidence);
-    }
-    if let Some(last) = evidence.unreached.last_mut() {
-        // A state that fingerprints missed may be the one that reaches it.
-        last.push_str(odds);
-    }
-    evidence
-}
-
-/// Returns what the search should have reached but did not.
-fn missing(scenario: &AnyScenario, findings: &Findings<AnyStep>) -> Vec<String> {
-    let goals = findings.goals.iter().filter(|(_, depth)| depth.is_none());
-    let mut missing: Vec<String> = goals.map(|(name, _)| (*name).to_string()).collect();
-    if let (Some(name), 0) = (scenario.quiescent_invariant(), findings.quiescent) {
-        missing.push(format!("a quiescent state, where `{name}` is checked"));
-    }
-    missing
+/// Says which runs a search that has ended covers.
+fn describe_bounds(scenario: &AnyScenario, stats: &SearchStats) -> String {
+    let within = match stats.fingerprint {
+        None => "exhaustively within these bounds",
+        Some(_) => "within these bounds, unless fingerprints collided",
+    };
+    let after = if scenario.prefix.is_some() { " after the named prefix" } else { "" };
+    let runs =
+        if scenario.has_outline() { ", only for the runs that follow the outline" } else { "" };
+    format!("{within}{after}{runs}")
 }

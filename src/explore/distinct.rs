@@ -76,7 +76,7 @@ pub(super) fn distinct_counterexamples(
     limits: &Limits,
     observer: &mut dyn Observer,
 ) -> Result<(Vec<Found>, Option<String>), ExploreError> {
-    scenario.validate()?;
+    scenario.check_settings()?;
     scenario.require_property(invariant).map_err(InvalidOptions)?;
     let kind = scenario.find_invariant(invariant).map(|found| found.kind());
     if kind == Some(InvariantKind::Temporal) {

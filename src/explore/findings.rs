@@ -6,17 +6,18 @@ use crate::explore::conclusion::conclude;
 use crate::explore::coverage::Coverage;
 use crate::explore::known::KnownFilter;
 use crate::explore::liveness::LivenessFindings;
+use crate::explore::pending::Pending;
 use crate::explore::recovery::check_recovery;
 use crate::explore::{Exploration, Limits, SearchStats};
 use crate::observer::{Observer, Progress};
 use crate::protocol::adapters::usage::AdapterUse;
 use crate::recovery::interned::InternedParts;
 use crate::recovery::{OriginVisitor, Recovery};
-use crate::scenario::facts::{Note, StopReason};
+use crate::scenario::facts::{Note, Reduction, StopReason};
 use crate::scenario::{Bound, InvalidScenario, Violation};
 use crate::system::starts::check_start_count;
 use crate::system::untyped::{AnyScenario, AnyStep};
-use crate::system::{Observations, SearchState, Unaccepted, replay};
+use crate::system::{Observations, SearchState, replay};
 use crate::util::errors::Stopped;
 
 /// A breadth-first search of one scenario.
@@ -64,9 +65,9 @@ pub(super) trait Search<'a>: Sized {
     fn discarded(&self, _: &mut InternedParts<'_>) -> Vec<u32> {
         Vec::new()
     }
-    /// Returns the requests that no path to a stored state has.
-    fn unaccepted(&self) -> Unaccepted {
-        Unaccepted::default()
+    /// Returns what no path to a stored state has, after `prefix`.
+    fn pending(&self, _prefix: &[AnyStep]) -> Pending {
+        Pending::default()
     }
     /// Ends the search, and returns its findings and statistics. The findings include coverage if
     /// it is wanted and available.
@@ -145,7 +146,9 @@ pub(super) struct Findings<S> {
     pub(super) became_quiescent: bool,
     /// Whether a handler has called [`Outbox::sample`](crate::Outbox::sample).
     pub(super) has_sampled: bool,
-    /// The monitors that never changed, by index among the history invariants.
+    /// What became of the reductions, if any applied.
+    pub(super) reduction: Option<Reduction>,
+    /// The monitors that never saw their subject, by index among the history invariants.
     pub(super) unchanged_monitors: Vec<usize>,
     /// With symmetry reduction: the unreduced number of states at each depth.
     pub(super) unreduced: Vec<usize>,
@@ -172,6 +175,7 @@ impl<S> Findings<S> {
             quiescent: 0,
             became_quiescent: false,
             has_sampled: false,
+            reduction: None,
             unchanged_monitors: Vec::new(),
             unreduced: Vec::new(),
             coverage: None,
@@ -195,6 +199,7 @@ impl<S> Findings<S> {
             quiescent: self.quiescent,
             became_quiescent: self.became_quiescent,
             has_sampled: self.has_sampled,
+            reduction: self.reduction,
             unchanged_monitors: self.unchanged_monitors,
             unreduced: self.unreduced,
             coverage: self.coverage,
@@ -366,6 +371,6 @@ pub(super) fn checked_prefix<'a, S: Search<'a>>(
     if S::LIMITS_STARTS {
         check_start_count(scenario)?;
     }
-    scenario.validate()?;
+    scenario.check_settings()?;
     replay::prefix(scenario)
 }

@@ -34,12 +34,13 @@ mod outline;
 pub(crate) mod packed;
 pub(crate) mod paused;
 mod peers;
-pub(crate) mod proof;
+mod pending;
 pub(crate) mod reach;
 mod recovery;
 mod reduction;
 pub mod reference;
 mod results;
+mod rows;
 mod threads;
 mod timer_order;
 mod transition_batch;
@@ -51,9 +52,9 @@ use crate::explore::liveness::separate_search::add_liveness;
 use crate::explore::transition_search::TransitionSearch;
 use crate::observer::Observer;
 use crate::protocol::{Protocol, Step};
+use crate::scenario::OrderUse;
 use crate::scenario::Scenario;
 use crate::scenario::facts::Reduction;
-use crate::scenario::recovery::OrderUse;
 use crate::scenario::verdict::{Evidence, Omission};
 use crate::system::replay::{Replay, prefix, replay};
 use crate::system::untyped::{AnyScenario, typed_steps};
@@ -111,7 +112,7 @@ fn explore_erased(
 
     let search = |observer: &mut dyn Observer| {
         timer_order::explore(scenario, limits, observer, &|scenario, limits, observer| {
-            let reduce = reduce && scenario.timer_order != OrderUse::Enforced;
+            let reduce = reduce && scenario.variant.timer_order != OrderUse::Enforced;
             run_best_search(scenario, limits, reduce, observer)
         })
     };
@@ -139,7 +140,7 @@ fn violation_in_prefix(
 /// Returns the result of a valid scenario whose prefix violates an invariant or cannot happen.
 fn broken_prefix(scenario: &AnyScenario) -> Option<Exploration> {
     let (_, steps) = scenario.prefix.as_ref()?;
-    scenario.validate().ok()?;
+    scenario.check_settings().ok()?;
     let reason = prefix(scenario).err()?;
 
     let omission = Omission::Unchecked(format!("the handlers do not follow the script: {reason}"));

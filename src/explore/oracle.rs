@@ -41,7 +41,7 @@ impl<P: Protocol> Oracle<P> {
     /// Returns an error if the scenario is invalid, its prefix cannot happen, or it has a
     /// [liveness property](Scenario::temporal).
     pub fn new(scenario: Scenario<P>) -> Result<Oracle<P>, InvalidScenario> {
-        scenario.validate()?;
+        scenario.check_settings()?;
         if let Some(name) = scenario.temporal_names(None).first() {
             return Err(InvalidScenario(format!(
                 "Stateright cannot check the liveness property `{name}`, because it has no \

@@ -7,17 +7,16 @@ use std::sync::Arc;
 use splitbrain_invariants::interrupt;
 
 use crate::explore::Limits;
-use crate::explore::findings::{Search, SearchEnd, one_sample};
+use crate::explore::findings::{Search, SearchEnd};
 use crate::observer::{Observer, Progress};
-use crate::protocol::Protocol;
 use crate::protocol::cuts::Cuts;
 use crate::recovery::{
     Batching, Origin, OriginVisitor, Recovery, RecoveryResult, RecoverySize, UndecidedTrace,
 };
+use crate::scenario::OrderUse;
 use crate::scenario::Violation;
 use crate::scenario::audit::KnownViolation;
 use crate::scenario::facts::{RecoveryBound, StopReason, UndecidedRun};
-use crate::scenario::recovery::OrderUse;
 use crate::scenario::verdict::Omission;
 use crate::system::search_state::initial_monitors;
 use crate::system::untyped::{AnyInvariant, AnyScenario, AnyStep};
@@ -46,8 +45,10 @@ pub(super) struct RecoveryResults {
     pub(super) summaries: Vec<(&'static str, RecoveryBound)>,
     /// The limit on states or memory that ended a search.
     pub(super) stop: Option<StopReason>,
-    /// What qualifies those results.
-    pub(super) notes: BTreeSet<&'static str>,
+    /// Whether a handler has taken a sample after faults stop.
+    pub(super) has_samples: bool,
+    /// Whether states that differ only by a shift of their terms were merged.
+    pub(super) shifts_terms: bool,
     /// Whether some runs take more timeouts than the reported number.
     pub(super) has_longer_runs: bool,
     /// The invariants that hold only if timers keep their delays.
@@ -180,7 +181,8 @@ impl<'a, S: Search<'a>> Case<'_, S> {
 
         match result {
             RecoveryResult::Within(timeouts) => {
-                self.results.notes.extend(notes(scenario, &mut recovery));
+                self.results.has_samples |= recovery.parts().has_samples;
+                self.results.shifts_terms |= recovery.shifts_terms;
                 self.results.has_longer_runs |= recovery.has_longer_runs;
                 self.results.drifting.extend(has_drifted.then_some(name));
                 if let Some(monitor) = scenario.monitor_index(name)
@@ -336,7 +338,7 @@ impl<'a, S: Search<'a>> Witnesses<'_, S> {
         cuts: Cuts,
     ) -> bool {
         let Witnesses { scenario, prefix, invariant, .. } = *self;
-        if scenario.timer_order != OrderUse::Ignored || !invariant.keeps_order() {
+        if scenario.variant.timer_order != OrderUse::Ignored || !invariant.keeps_order() {
             return false;
         }
         let trace = match (result, &*witness) {
@@ -380,16 +382,6 @@ impl<'a, S: Search<'a>> Witnesses<'_, S> {
         // Or the shortest run takes more timeouts after faults stop than a replay allows.
         Ok(recovery.nearest_origin().filter(|origin| *origin != start).and_then(replay))
     }
-}
-
-/// Returns the notes on a search that has passed.
-fn notes(scenario: &AnyScenario, recovery: &mut Recovery<'_>) -> Vec<&'static str> {
-    let has_samples = recovery.parts().has_samples && scenario.protocol.leaves_out().is_none();
-    let notes = [
-        (has_samples, one_sample(scenario)),
-        (recovery.shifts_terms, "recovery assumes that no distant term is special"),
-    ];
-    notes.into_iter().filter_map(|(applies, note)| applies.then_some(note)).collect()
 }
 
 /// Whether a step within the state constraint opens an obligation, although none stays open there.

@@ -13,6 +13,7 @@ use crate::explore::error::ExploreError;
 use crate::explore::findings::{
     Findings, POLL_INTERVAL, Parent, Search, SearchEnd, Weights, explore_with,
 };
+use crate::explore::pending::Pending;
 use crate::explore::{Exploration, Limits, SearchStats, outline, timer_order, violation_in_prefix};
 use crate::observer::Observer;
 use crate::protocol::{Chooser, ClientId, Protocol, Shared};
@@ -20,9 +21,7 @@ use crate::recovery::{Origin, OriginVisitor};
 use crate::scenario::InvalidScenario;
 use crate::scenario::{Bound, DETERMINISTIC, Scenario, Violation};
 use crate::system::untyped::{AnyNode, AnyOutbox, AnyProtocol, AnyScenario, AnyStep, typed_steps};
-use crate::system::{
-    Answer, LastStep, Observations, SearchState, Start, Unaccepted, UnchangedMonitors,
-};
+use crate::system::{Answer, LastStep, Observations, SearchState, Start, UnchangedMonitors};
 use crate::util::errors::Stopped;
 
 /// Each transition copies a global state, which outweighs all else.
@@ -88,6 +87,8 @@ pub(super) struct ReferenceSearch<'a> {
     starts: Vec<Vec<AnyStep>>,
     /// The monitors that no step has changed, whose invariants may hold vacuously.
     unchanged: UnchangedMonitors<AnyProtocol>,
+    /// The requests that any step has answered.
+    answers: BTreeSet<(ClientId, u32)>,
     /// The outbox for the second call of a handler.
     second_outbox: AnyOutbox,
     pub(super) findings: Findings<AnyStep>,
@@ -108,6 +109,7 @@ impl<'a> Search<'a> for ReferenceSearch<'a> {
             parents: Vec::new(),
             starts: Vec::new(),
             unchanged: UnchangedMonitors::initial(scenario),
+            answers: BTreeSet::new(),
             second_outbox: scenario.outbox(),
             findings: Findings::new(scenario),
         };
@@ -192,15 +194,21 @@ impl<'a> Search<'a> for ReferenceSearch<'a> {
         Ok(())
     }
 
-    fn unaccepted(&self) -> Unaccepted {
-        let mut unaccepted = Unaccepted::all(self.scenario);
-        for state in self.states.iter() {
+    fn pending(&self, prefix: &[AnyStep]) -> Pending {
+        let mut pending = Pending::all(self.scenario, prefix);
+        pending.answers.clone_from(&self.answers);
+        for (number, state) in self.states.iter().enumerate() {
             for (client, &count) in state.budget_usage.scripts.iter().enumerate() {
-                let waits = state.waiting.contains(ClientId(client as u8));
-                unaccepted.observe(self.scenario, client, count, waits);
+                pending.requests.accept(self.scenario, client, count.into());
+            }
+            if !pending.faults.is_empty() {
+                let depth = self.findings.depth_of(number);
+                for (node, mailbox) in state.world.nodes.iter().zip(&state.world.mail) {
+                    pending.observe_node(self.scenario, depth, node.up, !mailbox.is_empty());
+                }
             }
         }
-        unaccepted
+        pending
     }
 
     fn finish(mut self, _wants_coverage: bool) -> (Findings<AnyStep>, SearchStats) {
@@ -292,6 +300,7 @@ impl ReferenceSearch<'_> {
         let from = parent.state as usize;
         let in_constraint = next.panicked.is_some() || scenario.includes(&next.world);
         self.findings.record(depth, observations);
+        self.answers.extend(&observations.answers);
         self.unchanged.remove(&observations.changed);
         self.unchanged.update(&next.watches);
 

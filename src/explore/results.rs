@@ -8,10 +8,12 @@ use crate::explore::coverage::Coverage;
 use crate::protocol::{Protocol, Step};
 use crate::scenario::facts::{Facts, Note, Reduction};
 use crate::scenario::failure::Details;
+use crate::scenario::missed::Missed;
 use crate::scenario::verdict::{Evidence, Verdict};
 use crate::scenario::{Bound, DETERMINISTIC, InvariantKind, Violation};
 use crate::system::replay::{Replay, is_within_bounds, replay};
 use crate::system::untyped::{AnyProtocol, AnyScenario, AnyStep, ConvertSteps};
+use crate::util::words::to_strings;
 
 /// A violation, with a shortest trace that leads to it.
 #[doc(alias = "counterexample")]
@@ -81,6 +83,9 @@ pub struct Exploration<P: Protocol = AnyProtocol> {
     /// The coverage report, if [`Limits::coverage`](super::Limits::coverage) is set. The reference
     /// search produces none.
     pub coverage: Option<Coverage>,
+    /// The values from which the texts above are derived.
+    #[doc(hidden)]
+    pub facts: Facts,
 }
 
 /// Statistics about an exploration: its engine, memory and reductions.
@@ -115,10 +120,6 @@ pub struct SearchStats {
     #[doc(hidden)]
     #[serde(skip)]
     pub refused: Option<String>,
-    /// Read through [`ExploreReport::facts`](crate::report::ExploreReport::facts).
-    #[doc(hidden)]
-    #[serde(skip)]
-    pub facts: Facts,
 }
 
 /// The outcome of symmetry reduction, which stores only one of the states that differ just in the
@@ -214,31 +215,59 @@ impl Found {
 }
 
 impl<P: Protocol> Exploration<P> {
-    /// Changes the evidence and derives the verdict again.
+    /// Changes the evidence, and derives the verdict and the texts again.
     pub(super) fn amend(&mut self, change: impl FnOnce(&mut Evidence)) {
         change(&mut self.evidence);
-        self.verdict = self.evidence.verdict();
+        self.derive();
     }
 
-    /// Records what became of the requested reductions, also in the verdict's text.
+    /// Derives the verdict from the evidence, and the texts from the facts.
+    pub(super) fn derive(&mut self) {
+        let Exploration { facts, evidence, .. } = self;
+        evidence.covered = facts.describe_search();
+        self.verdict = evidence.verdict();
+        self.recovery = facts.describe_recovery();
+
+        // These depend on the kind of search.
+        let is_general =
+            |note: &&Note| !matches!(note, Note::WholeStates | Note::EqualHashes { .. });
+        self.untested = facts.notes.iter().filter(is_general).map(Note::to_string).collect();
+        self.untested.extend(facts.summary.unexercised.iter().map(Missed::to_warning));
+    }
+
+    /// Records something that a pass needs, and that the search has not reached.
+    pub(super) fn miss(&mut self, miss: Missed) {
+        self.evidence.unreached.insert(0, miss.to_string());
+        self.facts.missed.insert(0, miss);
+        self.derive();
+    }
+
+    /// Returns the number of things that the search has missed, and that a pass needs within any bounds.
+    pub(crate) fn missed_goals(&self) -> usize {
+        let needed = self.facts.missed.iter().filter(|miss| miss.is_needed_by_copies());
+        if self.facts.is_exhaustive() { needed.count() } else { 0 }
+    }
+
+    /// Records what became of the requested reductions.
     pub(super) fn set_reduction(&mut self, reduction: Reduction) {
-        self.amend(|evidence| evidence.covered += &format!("; {reduction}"));
-        self.searched.facts.reduction = Some(reduction);
+        self.facts.reduction = Some(reduction);
+        self.derive();
     }
 
     /// Returns what became of the reductions of
     /// [`ExploreOptions::reduce`](super::ExploreOptions::reduce), if they were requested.
     pub fn reduction(&self) -> Option<&Reduction> {
-        self.searched.facts.reduction.as_ref()
+        self.facts.reduction.as_ref()
     }
 
     pub(super) fn add_note(&mut self, note: String) {
-        self.untested.push(note.clone());
-        self.searched.facts.notes.push(Note::Other(note));
+        self.facts.notes.push(Note::Other(note));
+        self.derive();
     }
 
     /// Returns a result without counts or traces.
     pub(super) fn from_evidence(evidence: Evidence) -> Exploration<P> {
+        let facts = Facts { extent: evidence.covered.clone(), ..Facts::default() };
         Exploration {
             verdict: evidence.verdict(),
             evidence,
@@ -259,6 +288,7 @@ impl<P: Protocol> Exploration<P> {
             begun_at: 0,
             searched: SearchStats::default(),
             coverage: None,
+            facts,
         }
     }
 
@@ -294,6 +324,25 @@ impl<P: Protocol> Exploration<P> {
             begun_at: self.begun_at,
             searched: self.searched,
             coverage: self.coverage,
+            facts: self.facts,
         }
+    }
+}
+
+impl Facts {
+    /// Describes each invariant that holds after faults stop.
+    fn describe_recovery(&self) -> Vec<String> {
+        self.recovery.iter().map(|(name, bound)| format!("`{name}` {bound}")).collect()
+    }
+
+    /// Describes what a search has covered, for its verdict.
+    pub(crate) fn describe_search(&self) -> String {
+        let mut parts = vec![self.extent.clone()];
+        parts.extend(to_strings(&self.caveats));
+        if !self.recovery.is_empty() {
+            parts.push(format!("after faults stop: {}", self.describe_recovery().join("; ")));
+        }
+        parts.extend(self.reduction.as_ref().map(Reduction::to_string));
+        parts.join("; ")
     }
 }

@@ -7,8 +7,8 @@ use crate::explore::error::ExploreError;
 use crate::explore::{Exploration, Found, Limits};
 use crate::observer::Observer;
 use crate::scenario::InvariantKind;
+use crate::scenario::OrderUse;
 use crate::scenario::facts::Note;
-use crate::scenario::recovery::OrderUse;
 use crate::scenario::verdict::Omission;
 use crate::system::SearchState;
 use crate::system::untyped::AnyScenario;
@@ -24,16 +24,16 @@ pub(super) fn explore(
     observer: &mut dyn Observer,
     search: &SearchFn<'_>,
 ) -> Result<Exploration, ExploreError> {
-    if scenario.timer_order != OrderUse::Observed || !scenario.tracks_order() {
+    if scenario.variant.timer_order != OrderUse::Observed || !scenario.tracks_order() {
         return search(scenario, limits, observer);
     }
 
-    let mut unordered = AnyScenario { timer_order: OrderUse::Ignored, ..scenario.clone() };
+    let mut unordered = scenario.with_timer_order(OrderUse::Ignored);
     let mut limits = limits.clone();
     let mut decided = Vec::new();
     loop {
         let mut explored = search(&unordered, &limits, observer)?;
-        let mut names = std::mem::take(&mut explored.searched.facts.needs_order);
+        let mut names = std::mem::take(&mut explored.facts.needs_order);
         let unconverged = explored.found.iter().filter_map(|found| drifted(scenario, found));
         let unconverged = Vec::from_iter(unconverged);
         names.extend(&unconverged);
@@ -80,7 +80,7 @@ fn search_in_order(
     observer: &mut dyn Observer,
     search: &SearchFn<'_>,
 ) -> Result<Exploration, ExploreError> {
-    let mut ordered = AnyScenario { timer_order: OrderUse::Enforced, ..scenario.clone() };
+    let mut ordered = scenario.with_timer_order(OrderUse::Enforced);
     // A violation of `converges` may have hidden one of safety, and this search may never end.
     let kinds = names.iter().filter_map(|name| Some(scenario.find_invariant(name)?.kind()));
     let keeps_safety = kinds.into_iter().any(|kind| kind == InvariantKind::Converges);
@@ -93,42 +93,36 @@ impl Exploration {
     /// Adds what the `ordered` search has shown of the invariants `names`.
     fn add_ordered(&mut self, names: &[&'static str], ordered: Exploration) {
         for &name in names {
-            let bound = ordered.searched.facts.recovery.iter().find(|(other, _)| *other == name);
+            let bound = ordered.facts.recovery.iter().find(|(other, _)| *other == name);
             if let Some(found) = ordered.found.iter().find(|found| found.invariant == name) {
                 self.evidence.violation.get_or_insert_with(|| found.violation());
                 self.found.push(found.clone());
             } else if let Some(&(_, bound)) = bound {
-                let summary = format!("`{name}` {bound}");
-                self.evidence.covered +=
-                    &format!("; after faults stop, if timers keep their order: {summary}");
-                self.recovery.push(summary);
-                self.searched.facts.recovery.push((name, bound));
+                self.facts.recovery.push((name, bound));
                 self.add_pass_note(Note::ReliesOnDelays(name));
             } else {
                 self.add_undecided(name, &ordered);
             }
         }
 
-        let Exploration { recovers, searched, .. } = ordered;
-        self.recovers.extend(recovers);
-        for note in searched.facts.notes.into_iter().filter(|note| !note.is_about_unexercised()) {
+        self.recovers.extend(ordered.recovers);
+        for note in ordered.facts.notes.into_iter().filter(|note| !note.is_about_unexercised()) {
             self.add_pass_note(note);
         }
-        let facts = &mut self.searched.facts;
-        facts.known.extend(searched.facts.known);
-        facts.undecided_runs.extend(searched.facts.undecided_runs);
-        facts.stop = facts.stop.take().or(searched.facts.stop);
+        let facts = &mut self.facts;
+        facts.known.extend(ordered.facts.known);
+        facts.undecided_runs.extend(ordered.facts.undecided_runs);
+        facts.stop = facts.stop.take().or(ordered.facts.stop);
+        facts.has_samples |= ordered.facts.has_samples;
         if !self.found.is_empty() {
             facts.notes.clear();
-            self.untested.clear();
         }
-        self.verdict = self.evidence.verdict();
+        self.derive();
     }
 
     fn add_pass_note(&mut self, note: Note) {
-        if !self.searched.facts.notes.contains(&note) {
-            self.untested.push(note.to_string());
-            self.searched.facts.notes.push(note);
+        if !self.facts.notes.contains(&note) {
+            self.facts.notes.push(note);
         }
     }
 
@@ -138,7 +132,7 @@ impl Exploration {
         let is_own =
             |it: &&_| matches!(it, Omission::Recovery { invariant, .. } if invariant == name);
         let (omission, is_stopped) = if let Some(own) = omitted.iter().find(is_own) {
-            (own.clone(), ordered.searched.facts.stopped_recovery.contains(own))
+            (own.clone(), ordered.facts.stopped_recovery.contains(own))
         } else {
             let unreached = || format!("never reached {}", ordered.evidence.unreached.join(", "));
             let why = format!(
@@ -151,7 +145,7 @@ impl Exploration {
         };
 
         if is_stopped {
-            self.searched.facts.stopped_recovery.push(omission.clone());
+            self.facts.stopped_recovery.push(omission.clone());
         }
         self.evidence.omitted.push(omission);
         self.exhausted = false;

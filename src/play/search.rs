@@ -154,8 +154,10 @@ impl Play {
             if let Some(bug) = self.scenario.bug.as_ref().filter(|_| explored.marks.is_empty()) {
                 sentence += &format!(" It never reached the code of the bug {bug}.");
             }
-            for note in &explored.searched.facts.notes {
-                sentence += &format!(" Note: {note:#}.");
+            let unexercised = explored.facts.summary.unexercised.iter();
+            let notes = explored.facts.notes.iter().map(|note| format!("{note:#}"));
+            for note in notes.chain(unexercised.map(|miss| format!("it {}", miss.to_warning()))) {
+                sentence += &format!(" Note: {note}.");
             }
         }
 

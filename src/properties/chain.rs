@@ -99,7 +99,8 @@ pub fn invariants<P: ChainReplication>() -> [Invariant<P>; 3] {
             "Every server that acts in a new layout has every acknowledged update.",
             Durability::new(),
             observe_durability,
-        ),
+        )
+        .requiring_record(),
     ]
 }
 

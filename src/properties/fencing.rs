@@ -128,6 +128,7 @@ pub fn one_holder_per_token<P: Fencing>() -> Invariant<P> {
             _ => Ok(()),
         },
     )
+    .requiring_record()
 }
 
 /// Returns `tokens-never-decrease`: the store accepts writes only in fencing order.
@@ -145,6 +146,7 @@ pub fn tokens_never_decrease<P: Fencing>() -> Invariant<P> {
             })
         },
     )
+    .requiring_record()
 }
 
 /// Returns `mutual-exclusion`: at most one running node has a [held token](Fencing::held_token).

@@ -131,6 +131,7 @@ pub fn election_safety<P: Protocol, T: Data + Display>(
             leaders.agree_named("term", "leader", term, *node)
         },
     )
+    .requiring_record()
 }
 
 /// Returns the invariant `log-matching`: two logs that have an entry with the same index and term
@@ -251,6 +252,7 @@ pub fn leader_completeness<P: Protocol, I: Data + Display, E: Data, T: Data + Di
             monitor.lead(node, &term, |index, entry| has_entry(state, index, entry))
         },
     )
+    .requiring_record()
 }
 
 /// Returns the invariant `state-machine-safety`: no two nodes apply different entries at the same index.
@@ -284,4 +286,5 @@ pub fn state_machine_safety<P: Protocol, I: Data, E: Data>(
                 .agree_or(index, entry, |index, first, second| reason(*node, index, first, second))
         },
     )
+    .requiring_record()
 }

@@ -15,7 +15,8 @@ use crate::protocol::random_inputs::RandomInputs;
 use crate::protocol::runtime::Wrapper;
 use crate::protocol::{
     Answered, ClientId, Connections, Delay, Embeds, Label, Node, NodeId, Nodes, Occurrence, Outbox,
-    Protocol, RuntimeHooks, Saved, Shared, StateView, Steps, Summary, Terms,
+    Protocol, RuntimeHooks, Saved, Shared, StateView, Steps, Summary, Terms, TimerOrder,
+    TrackedOrder,
 };
 
 /// The protocol `P` in a cluster with Byzantine nodes; see
@@ -334,6 +335,14 @@ impl<P: Protocol> Protocol for WithByzantine<P> {
 
     /// The search for transition systems would bypass the Byzantine nodes.
     fn as_transitions(&self) -> Option<&dyn Steps<Self>> {
+        None
+    }
+
+    fn tracked_order(_: &Self::State) -> Option<&TimerOrder<Self::Timer>> {
+        None
+    }
+
+    fn tracked_order_mut(_: &mut Self::State) -> Option<&mut TrackedOrder<Self::Timer>> {
         None
     }
 }

@@ -8,6 +8,7 @@
 //! - `random_inputs`: a proptest strategy for the inputs.
 //! - `raw`: a node without an engine, for unit tests.
 //! - `choices`, `time`, `disk`: nondeterminism, virtual time and storage.
+//! - `timer_order`: which timers of a node are due before which.
 //! - `mailbox`, `cluster`: the messages in flight and the global state.
 //! - `step`: the steps of a trace.
 //! - `state_view`, `label`: what diagrams show of a state, and of a message, an input or an event.
@@ -47,6 +48,7 @@ pub(crate) mod shared;
 pub(crate) mod state_view;
 pub(crate) mod step;
 pub(crate) mod time;
+pub(crate) mod timer_order;
 pub(crate) mod transitions;
 pub(crate) mod watchdog;
 
@@ -64,6 +66,7 @@ pub(crate) use shared::Shared;
 pub(crate) use state_view::StateView;
 pub(crate) use step::{Act, Step};
 pub(crate) use time::{Delay, Span, Units};
+pub(crate) use timer_order::{TimerOrder, TrackedOrder};
 pub(crate) use transitions::fair_actions::{FairAction, Fairness};
 pub(crate) use transitions::state_expander::StateExpander;
 pub(crate) use transitions::storage::StateList;
@@ -235,7 +238,7 @@ pub trait Protocol: Data {
     /// This replaces [`SimulationConfig::answered`](crate::simulate::SimulationConfig::answered()),
     /// and scripts are sent only once. A client gives up a request only after a fault that
     /// [can have lost it](crate::explore#waiting-clients). If waiting keeps every run from finishing a
-    /// script, the check is vacuous.
+    /// script, or if no answer ever names a request, the check is vacuous.
     fn awaited_answers(&self) -> Option<Answered<Self>> {
         None
     }
@@ -422,6 +425,18 @@ pub trait Protocol: Data {
     /// Returns the connections, if the protocol runs over them.
     #[doc(hidden)]
     fn connections(&self) -> Option<&dyn Connections<Self>> {
+        None
+    }
+
+    /// Returns the order of a node's timers, if its state tracks that.
+    #[doc(hidden)]
+    fn tracked_order(_state: &Self::State) -> Option<&TimerOrder<Self::Timer>> {
+        None
+    }
+
+    /// Returns the place for that order, if the state has one.
+    #[doc(hidden)]
+    fn tracked_order_mut(_state: &mut Self::State) -> Option<&mut TrackedOrder<Self::Timer>> {
         None
     }
 }

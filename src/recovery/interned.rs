@@ -363,7 +363,7 @@ impl<'a> InternedParts<'a> {
     /// Whether a node is up, or will restart.
     #[inline]
     pub(super) fn is_live(&self, key: &[u32], node: NodeId) -> bool {
-        self.scenario.faults.restarts > 0 || self.is_up[key[node.index()] as usize]
+        self.scenario.restarts_down_nodes() || self.is_up[key[node.index()] as usize]
     }
 
     /// Whether a cut loses a message that would otherwise arrive.
@@ -586,7 +586,7 @@ impl<'a> InternedParts<'a> {
                 }
             }
         }
-        if self.scenario.faults.restarts > 0 {
+        if self.scenario.restarts_down_nodes() {
             for (index, &node) in key[..self.scenario.nodes].iter().enumerate() {
                 if !self.is_up[node as usize] {
                     actions.push((index, RecoveryAction::Restart));
@@ -601,7 +601,8 @@ impl<'a> InternedParts<'a> {
     pub(super) fn may_lose_any(&self, key: &[u32]) -> bool {
         let scenario = self.scenario;
         scenario.links == Links::Set
-            && (1..scenario.max_crashes()).contains(&scenario.faults.restarts)
+            && scenario.restarts_down_nodes()
+            && scenario.faults.restarts < scenario.max_crashes()
             && scenario.allows_implicit_loss()
             && key[..scenario.nodes].iter().any(|node| !self.is_up[*node as usize])
     }

@@ -26,7 +26,7 @@ impl Recovery<'_> {
         let had_drops = run.loop_start.is_some()
             && !down.is_empty()
             && !scenario.timing_assumptions.is_empty()
-            && scenario.faults.restarts == 0;
+            && !scenario.restarts_down_nodes();
         let stay_down = if scenario.is_case_of_staying_down() { down } else { Vec::new() };
         let run = FailingRun { dropped: drops.len(), cuts, stay_down, had_drops, ..run };
         drops.extend(self.losses_to_cuts(world));
@@ -55,7 +55,7 @@ impl Recovery<'_> {
         let InternedParts { scenario, cuts, .. } = self.graph.parts;
         let mut drops = Vec::new();
         for (to, mailbox) in scenario.node_ids().zip(&world.mail) {
-            let is_live = scenario.faults.restarts > 0 || world.nodes[to].up;
+            let is_live = scenario.restarts_down_nodes() || world.nodes[to].up;
             for (from, message) in mailbox.messages().filter(|(from, _)| cuts.is_cut(*from, to)) {
                 let drop = Step::new(to, Act::Drop { from, message: message.clone() });
                 drops.extend((is_live && scenario.links != Links::Set).then_some(drop));
@@ -78,7 +78,7 @@ impl Recovery<'_> {
         for (to, mailbox) in scenario.node_ids().zip(&world.mail) {
             for envelope in mailbox.envelopes() {
                 let number = parts.intern_message(to, envelope);
-                let will_restart = !world.nodes[to.index()].up && scenario.faults.restarts > 0;
+                let will_restart = !world.nodes[to.index()].up && scenario.restarts_down_nodes();
                 let is_on_set = scenario.links == Links::Set;
                 let is_in = |key| parts.in_flight(key).contains(&number);
                 if (is_in(&delivered) || is_on_set && will_restart) && !is_in(&kept) {

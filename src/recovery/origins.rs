@@ -5,14 +5,13 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use crate::protocol::connections::Outage;
-use crate::protocol::{Links, NodeId};
+use crate::protocol::{Links, NodeId, TimerOrder};
 use crate::recovery::interned::{InFlightFate, InternedParts, Key, RecoveryAction};
 use crate::recovery::tables::PairMap;
 use crate::recovery::timing::{NO_TIMERS, TimerChange, TimerSource};
 use crate::scenario::NodeBits;
-use crate::scenario::recovery::OrderUse;
+use crate::scenario::OrderUse;
 use crate::system::SearchState;
-use crate::system::timer_order::TimerOrder;
 use crate::system::untyped::{AnyWatch, AnyWorld, Value};
 
 /// A state in which faults stop.
@@ -198,7 +197,7 @@ impl InternedParts<'_> {
     /// left, within the order that it has in `origin`.
     #[inline]
     pub(super) fn initial_timing(&mut self, key: &[u32], origin: Origin<'_>) -> u32 {
-        let has_order = self.keeps_order && self.scenario.timer_order != OrderUse::Ignored;
+        let has_order = self.keeps_order && self.scenario.variant.timer_order != OrderUse::Ignored;
         let mut timing = NO_TIMERS;
         for (index, &node) in key[..self.scenario.nodes].iter().enumerate() {
             let change = match origin {
@@ -348,7 +347,7 @@ impl InternedParts<'_> {
             && scenario.allows_implicit_loss()
             && scenario.depth.is_none()
             && !scenario.has_constraint();
-        !self.node_of(node).1.up && (scenario.faults.restarts == 0 || is_searched)
+        !self.node_of(node).1.up && (!scenario.restarts_down_nodes() || is_searched)
     }
 
     fn is_obsolete_in(&mut self, key: &[u32], message: u32) -> bool {

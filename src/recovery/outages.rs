@@ -28,7 +28,7 @@ impl InternedParts<'_> {
         let scenario = self.scenario;
         for me in scenario.node_ids() {
             let (_, node) = self.node_of(nodes[me.index()]);
-            if node.up || scenario.faults.restarts == 0 || !scenario.has_revised_tcp() {
+            if node.up || !scenario.restarts_down_nodes() || !scenario.has_revised_tcp() {
                 continue;
             }
             let mut node = node.clone();

@@ -458,7 +458,7 @@ impl InternedParts<'_> {
         // A node that never restarts does not increment its terms.
         let is_up = match part {
             PartId::Node(node) => {
-                self.nodes[node as usize].1.up || self.scenario.faults.restarts > 0
+                self.nodes[node as usize].1.up || self.scenario.restarts_down_nodes()
             }
             PartId::Message(_) => true,
         };

@@ -160,7 +160,7 @@ impl UndecidedTrace {
     pub(crate) fn facts(&self, scenario: &AnyScenario) -> Violation {
         let run = &self.continuation.run;
         let later = match run.stay_down.len() {
-            0 if scenario.faults.restarts > 0 && !self.down().is_empty() => LaterFaults::Restart,
+            0 if scenario.restarts_down_nodes() && !self.down().is_empty() => LaterFaults::Restart,
             0 => LaterFaults::None,
             _ => {
                 let down = run.stay_down.iter().copied().collect();

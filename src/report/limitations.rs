@@ -7,21 +7,27 @@ use crate::protocol::Protocol;
 use crate::report::early_timeout::early_timeout_note;
 use crate::scenario::facts::{Facts, Note};
 use crate::scenario::unreplayable::remedy;
-use crate::scenario::verdict::Verdict;
+use crate::scenario::verdict::{Evidence, Verdict};
 use crate::scenario::{DETERMINISTIC, InvariantKind};
 use crate::simulate::plan::injectable::fault_notes;
 use crate::simulate::plan::traits::RunTraits;
 use crate::simulate::run::clock::clamped_clocks;
 use crate::simulate::{Campaign, Failure, Plans, RunId, Simulation, TimedFault};
+use crate::system::caveats::caveats;
 use crate::system::timer_order::{EarlyTimeout, first_out_of_order};
-use crate::system::untested::caveats;
 use crate::system::untyped::{AnyAct, AnyScenario, AnyStep};
 use crate::system::{CheckedBy, SearchState};
 use crate::util::shape::simplified_debug;
 
-/// Returns the facts of an exploration.
-pub(crate) fn explored_facts(scenario: &AnyScenario, explored: &Exploration) -> Facts {
-    let mut facts = explored.searched.facts.clone();
+/// Completes the `facts` of a result whose search is `explored`. Both they and the `evidence` may cover
+/// other engines too.
+pub(crate) fn explored_facts(
+    scenario: &AnyScenario,
+    explored: &Exploration,
+    mut facts: Facts,
+    evidence: &Evidence,
+) -> Facts {
+    let verdict = evidence.verdict();
     facts.bounds = scenario.exploration_bounds();
     facts.bounds_hit = explored.cut.iter().map(|bound| scenario.assumption(*bound)).collect();
     if explored.verdict.holds() {
@@ -33,8 +39,8 @@ pub(crate) fn explored_facts(scenario: &AnyScenario, explored: &Exploration) -> 
     facts.notes.extend(explored.found.iter().filter_map(drift));
     facts.notes.extend(explored.found.iter().filter_map(|found| order_note(scenario, found)));
 
-    facts.omitted.clone_from(&explored.evidence.omitted);
-    if !matches!(explored.verdict, Verdict::Holds { .. } | Verdict::Inconclusive { .. }) {
+    facts.omitted.clone_from(&evidence.omitted);
+    if !matches!(verdict, Verdict::Holds { .. } | Verdict::Inconclusive { .. }) {
         facts.caveats.clear();
     }
     facts
@@ -42,7 +48,7 @@ pub(crate) fn explored_facts(scenario: &AnyScenario, explored: &Exploration) -> 
 
 fn explored_notes(scenario: &AnyScenario, explored: &Exploration) -> Vec<String> {
     let mut notes = Vec::from_iter(guard_note(scenario, &explored.verdict));
-    if explored.searched.facts.unreplayable_run.is_some() {
+    if explored.facts.unreplayable_run.is_some() {
         let note = "a search can find such a run if it merges values that behave differently, or if \
                     `start` is not deterministic; Scenario::assert_keys tests both";
         notes.push(note.to_string());
@@ -73,6 +79,8 @@ pub(crate) fn simulated_facts(
     simulated: &Simulation,
 ) -> Facts {
     let mut facts = Facts {
+        rows: simulated.rows(scenario, campaign.only.as_deref()),
+        missed: simulated.missed.clone(),
         bounds: scenario.simulation_bounds(),
         notes: simulated.notes.clone(),
         programs: scenario.runtime_kind().is_programs().then_some(simulated.programs),
@@ -160,6 +168,11 @@ pub(crate) fn simulated_pass_notes(
     let of_goals = scenario.goals.iter().flat_map(|goal| &goal.notes);
     notes.extend(of_goals.filter_map(|note| note(&simulated.measures.counts)).map(Note::Other));
     notes.extend(fault_notes(scenario, &campaign.plans));
+    if scenario.has_ungenerated_scripts() {
+        let note = "no run mixes the scripts with the generated requests; a strategy \
+                    (Protocol::random_inputs) would";
+        notes.push(Note::Other(note.to_string()));
+    }
     if scenario.has_outline() {
         notes.push(Note::Other(
             "only a search follows the outline, and no simulated run".to_string(),

@@ -5,14 +5,15 @@
 
 mod early_timeout;
 pub(crate) mod limitations;
-mod recheck;
+pub(crate) mod recheck;
 pub(crate) mod replayed_file;
 
 pub use crate::scenario::bounds::Assumption;
 pub use crate::scenario::facts::{
-    Facts, FurthestRun, InFlightLoss, Note, PropertyStatus, RecoveryBound, Reduction, StopReason,
-    UndecidedRun,
+    Facts, FurthestRun, InFlightLoss, Note, RecoveryBound, Reduction, StopReason, UndecidedRun,
 };
+pub use crate::scenario::missed::{BudgetedFault, Missed, Subject};
+pub use crate::scenario::rows::{Method, PropertyStatus, Row, Status, Withheld};
 pub use crate::scenario::unreplayable::UnreplayableRun;
 pub use recheck::Recheck;
 pub(crate) use replayed_file::ProofAdvice;
@@ -118,6 +119,8 @@ pub struct ExploreReport {
     /// The verdict.
     #[serde(flatten)]
     pub verdict: Verdict,
+    /// What the search has shown of each property.
+    pub rows: Vec<Row>,
     /// The number of distinct states.
     pub states: usize,
     /// The number of transitions.
@@ -156,12 +159,16 @@ pub struct ExploreReport {
     pub coverage: Option<Coverage>,
     /// The counterexamples.
     pub counterexamples: Vec<CounterexampleReport>,
+    /// Read through [`facts`](Self::facts()).
+    #[doc(hidden)]
+    #[serde(skip)]
+    pub facts: Facts,
 }
 
 impl ExploreReport {
     /// Returns the typed values that the text fields describe.
     pub fn facts(&self) -> &Facts {
-        &self.searched.facts
+        &self.facts
     }
 }
 
@@ -173,6 +180,8 @@ pub struct SimulateReport {
     /// The verdict.
     #[serde(flatten)]
     pub verdict: Verdict,
+    /// What the runs have shown of each property.
+    pub rows: Vec<Row>,
     /// The seed.
     pub seed: u64,
     /// The number of requested runs that were executed, without the paced runs that follow them.

@@ -1,6 +1,7 @@
 //! The settings for checking that the violation of a saved counterexample is gone.
 
 use crate::counterexample::Counterexample;
+use crate::scenario::failure::needs::CheckBudget;
 use crate::system::untyped::AnyScenario;
 use crate::util::words::pluralize;
 
@@ -22,7 +23,7 @@ const MIN_BUDGET: f64 = 0.01;
 /// By default, that is the [default check](crate::Scenario::check), with the budget that has found
 /// the file if that was greater. If you set `states` or `runs`, its budget is scaled by whichever is the
 /// smaller multiple of its default, down to a hundredth. Before an accepted sample misses a goal, it grows up to the
-/// default again.
+/// default again. In a test, `SPLITBRAIN_BUDGET` multiplies the budget and the runs.
 ///
 /// [`assert_fixed`](crate::testing::assert_fixed) says what counts as a fix.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -31,19 +32,25 @@ pub struct Recheck {
     states: Option<usize>,
     runs: Option<u64>,
     pub(crate) accepts_sample: bool,
+    /// The factor by which the environment of a test multiplies the effort.
+    multiple: CheckBudget,
 }
 
 impl Default for Recheck {
     /// The default check, which must hold.
     fn default() -> Recheck {
-        Recheck { states: None, runs: None, accepts_sample: false }
+        Recheck { states: None, runs: None, accepts_sample: false, multiple: CheckBudget::DEFAULT }
     }
 }
 
 impl Recheck {
     /// 20,000 states and 200 runs, which is a fiftieth of the default budget.
-    pub const QUICK: Recheck =
-        Recheck { states: Some(20_000), runs: Some(200), accepts_sample: false };
+    pub const QUICK: Recheck = Recheck {
+        states: Some(20_000),
+        runs: Some(200),
+        accepts_sample: false,
+        multiple: CheckBudget::DEFAULT,
+    };
 
     /// Sets the number of states up to which a search continues if the check lacks only a proof. The
     /// default is a million, or 20,000 for an unmodified program, whose steps cost much more.
@@ -65,24 +72,35 @@ impl Recheck {
         Recheck { accepts_sample: true, ..self }
     }
 
+    /// Returns these settings with `factor` times the effort.
+    pub(crate) fn multiplied(self, factor: f64) -> Recheck {
+        Recheck { multiple: CheckBudget::new(factor), ..self }
+    }
+
+    /// Returns the factor for the effort that a file or a proof needs, which is never lowered.
+    fn growth(&self) -> f64 {
+        self.multiple.factor().max(1.0)
+    }
+
     /// Returns the budget of the check as a multiple of the default, if these settings choose it.
     pub(crate) fn budget(&self, scenario: &AnyScenario) -> Option<f64> {
         let states =
-            self.max_states(scenario) as f64 / Recheck::default().max_states(scenario) as f64;
+            self.states.map_or(1.0, |states| states as f64 / default_states(scenario) as f64);
         let runs = self.runs.map_or(1.0, |runs| runs as f64 / DEFAULT_RUNS.0 as f64);
-        (self.states.is_some() || self.runs.is_some()).then(|| states.min(runs).max(MIN_BUDGET))
+        let budget = states.min(runs).max(MIN_BUDGET) * self.multiple.factor();
+        (self.states.is_some() || self.runs.is_some()).then_some(budget)
     }
 
     pub(crate) fn max_states(&self, scenario: &AnyScenario) -> usize {
-        self.states.or(scenario.profile().search_states).unwrap_or(DEFAULT_STATES)
+        (self.states.unwrap_or(default_states(scenario)) as f64 * self.growth()) as usize
     }
 
     pub(crate) fn own_runs(&self) -> Option<u64> {
-        self.runs
+        self.runs.map(|runs| multiply_runs(runs, self.multiple.factor()))
     }
 
     pub(crate) fn runs_near_trace(&self) -> u64 {
-        self.runs.unwrap_or(RUNS_NEAR_TRACE.0).min(RUNS_NEAR_TRACE.1)
+        multiply_runs(self.runs.unwrap_or(RUNS_NEAR_TRACE.0).min(RUNS_NEAR_TRACE.1), self.growth())
     }
 
     /// Returns the number of runs that follow the check of a file.
@@ -92,12 +110,13 @@ impl Recheck {
             0 => 0,
             _ => needed.saturating_mul(RUNS_FACTOR).clamp(min, max).max(needed),
         };
-        self.runs.unwrap_or(enough.max(file.check().runs.unwrap_or(0)))
+        let enough = enough.max(file.check().runs.unwrap_or(0));
+        self.own_runs().unwrap_or(multiply_runs(enough, self.growth()))
     }
 
     /// Returns a note if these settings make that sample likely to miss the same bug.
     pub(crate) fn small_sample_note(&self, file: &Counterexample) -> Option<String> {
-        let (runs, needed) = (self.runs?, file.runs_to_find());
+        let (runs, needed) = (self.own_runs()?, file.runs_to_find());
         let enough = needed.saturating_mul(RUNS_FACTOR).min(Recheck::default().sample(file));
         (runs < enough).then(|| {
             let [runs, needed] = [runs, needed].map(|count| pluralize(count, "run"));
@@ -106,4 +125,16 @@ impl Recheck {
             )
         })
     }
+}
+
+fn default_states(scenario: &AnyScenario) -> usize {
+    scenario.profile().search_states.unwrap_or(DEFAULT_STATES)
+}
+
+/// Multiplies a number of runs. Unless there are none, at least one is left.
+pub(crate) fn multiply_runs(runs: u64, factor: f64) -> u64 {
+    if runs == 0 || factor == 1.0 {
+        return runs;
+    }
+    ((runs as f64 * factor).round() as u64).max(1)
 }

@@ -115,7 +115,7 @@ impl<P: Protocol> Scenario<P> {
     /// By default exploration stores [`Delay::ANY`](crate::settings::Delay::ANY), so states that
     /// differ only in their delays are merged.
     pub fn keep_timer_delays(mut self) -> Self {
-        self.keeps_timer_delays = true;
+        self.variant.keeps_timer_delays = true;
         self
     }
 }

@@ -11,7 +11,7 @@ impl<P: Protocol> Scenario<P> {
     /// Returns the functions that decide which steps are possible.
     pub(crate) fn rule_functions(&self) -> Vec<NamedFunction<'_>> {
         let mut all = Vec::new();
-        for constraint in &self.constraints {
+        for constraint in self.applied_constraints() {
             let id = match &constraint.predicate {
                 ConstraintPredicate::World(predicate) => predicate.id,
                 ConstraintPredicate::Nodes(predicate) => predicate.id,

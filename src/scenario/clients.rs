@@ -1,5 +1,6 @@
 //! The rule for a simulated client's next input. A run, shrinking and the report of a stall all follow it.
 
+use crate::protocol::node::try_user_code;
 use crate::protocol::{ClientId, Protocol};
 use crate::scenario::goal::GoalCondition;
 use crate::scenario::sampled_inputs::SEARCH_STREAMS;
@@ -57,10 +58,44 @@ impl<P: Protocol> Scenario<P> {
         self.simulation = SimulationConfig { progress, ..SimulationConfig::default() };
         if let Some(typed) = &mut self.typed_events {
             typed.counts.clear();
-            if typed.client_rule == ClientRule::Retries {
-                typed.client_rule = ClientRule::Continues;
-            }
         }
+        self.stop_retries();
+    }
+
+    fn stop_retries(&mut self) {
+        self.simulation.answered = None;
+        if let Some(typed) = &mut self.typed_events
+            && typed.client_rule == ClientRule::Retries
+        {
+            typed.client_rule = ClientRule::Continues;
+        }
+    }
+
+    /// Whether the simulation generates requests, and a script has an input that is not the generated
+    /// request with the same client and number.
+    pub(crate) fn has_ungenerated_scripts(&self) -> bool {
+        let is_generated = |client: u8, number, (to, input): &(To, P::Input)| {
+            let is_same = |(target, request): &(To, P::Input)| {
+                request == input && (target == to || *target == To::Any)
+            };
+            let generate = || self.requests(ClientId(client), number);
+            client < self.simulation.clients
+                && try_user_code(generate).is_ok_and(|requests| requests.iter().any(is_same))
+        };
+        self.simulation.generates_requests()
+            && !self.scripts.iter().zip(0..=u8::MAX).all(|(script, client)| {
+                (0..).zip(&script.inputs).all(|(number, input)| is_generated(client, number, input))
+            })
+    }
+
+    /// Returns the scenario whose runs send the scripts in place of the generated requests. The retries
+    /// were set for those, so each input is sent once, as in a search, unless the user asks for repeats.
+    pub(crate) fn with_only_scripts(mut self) -> Self {
+        let config = &mut self.simulation;
+        (config.clients, config.request, config.operations) = (0, None, None);
+        config.repeats.get_or_insert(false);
+        self.stop_retries();
+        self
     }
 
     /// Whether simulated clients wait for answers.

@@ -221,7 +221,7 @@ impl<P: Protocol> Scenario<P> {
     ) -> bool {
         let connections = self.connections();
         // What is on the link would arrive after a restart, so it cannot be refused.
-        if fault.0 == ConnectionFault::Refused && self.faults.restarts > 0 {
+        if fault.0 == ConnectionFault::Refused && self.restarts_down_nodes() {
             return connections.status(state, fault.1).is_connecting;
         }
         connections.admits(state, fault, segments)

@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::protocol::{Links, Protocol, Transitions};
-use crate::scenario::recovery::OrderUse;
-use crate::scenario::{Clocks, FaultKinds, Faults, Scenario, SimulationConfig};
+use crate::scenario::{Clocks, FaultKinds, Faults, Scenario, SimulationConfig, Variant};
 
 /// # Creating a scenario
 impl<P: Protocol> Scenario<P> {
@@ -27,12 +26,7 @@ impl<P: Protocol> Scenario<P> {
             min_nodes: nodes,
             names: Vec::new(),
             links: Links::Unordered,
-            keeps_timer_delays: false,
             has_sampled_scripts: false,
-            timer_order: OrderUse::Observed,
-            stay_down: super::StayDown::ByBudget,
-            forgets_machines: false,
-            step_rules: crate::scenario::StepRules::All,
             timers: Vec::new(),
             timing_assumptions: Vec::new(),
             scripts: Vec::new(),
@@ -50,6 +44,7 @@ impl<P: Protocol> Scenario<P> {
             waypoints: Vec::new(),
             simulation: SimulationConfig::default(),
             typed_events: None,
+            variant: Variant::default(),
         }
     }
 }

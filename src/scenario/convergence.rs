@@ -40,7 +40,7 @@ impl ConvergenceRules {
 
     /// Whether a message to a node that is down waits for the restart.
     pub(crate) fn delivers_after_restart<P: Protocol>(self, case: &Scenario<P>) -> bool {
-        case.faults.restarts > 0 && !case.may_lose_while_down(self.despite_loss)
+        case.restarts_down_nodes() && !case.may_lose_while_down(self.despite_loss)
     }
 
     /// Whether the timed run can start in a state. It has no message in flight, so it must be allowed

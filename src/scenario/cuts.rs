@@ -186,7 +186,7 @@ impl<P: Protocol> Scenario<P> {
     /// Returns who reaches whom if faults stop while the nodes for which `is_up` holds are up.
     pub(crate) fn connectivity(&self, cuts: Cuts, is_up: impl Fn(NodeId) -> bool) -> Connectivity {
         Connectivity::new(cuts, self.nodes, |node| {
-            (self.faults.restarts > 0 || is_up(node)) && !self.is_byzantine_node(node)
+            (self.restarts_down_nodes() || is_up(node)) && !self.is_byzantine_node(node)
         })
     }
 

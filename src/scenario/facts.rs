@@ -5,9 +5,11 @@ use std::fmt;
 
 use serde::Serialize;
 
-use crate::protocol::{ClientId, Span};
+use crate::protocol::Span;
 use crate::scenario::Violation;
 use crate::scenario::bounds::Assumption;
+use crate::scenario::missed::Missed;
+use crate::scenario::rows::{PropertyStatus, Row};
 use crate::scenario::summary::Summary;
 use crate::scenario::unreplayable::UnreplayableRun;
 use crate::scenario::verdict::Omission;
@@ -20,6 +22,10 @@ pub use crate::scenario::undecided::UndecidedRun;
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
 pub struct Facts {
+    /// What each engine has shown of each property.
+    pub rows: Vec<Row>,
+    /// What the scenario declares, and has never occurred.
+    pub missed: Vec<Missed>,
     /// The bounds and assumptions.
     pub bounds: Vec<Assumption>,
     /// The bounds that actually excluded a step.
@@ -63,8 +69,17 @@ pub struct Facts {
     pub furthest_run: Option<FurthestRun>,
     /// The first occurrence in a search of each violation that the check has set aside.
     pub(crate) known: Vec<Violation>,
-    /// Whether the search of a model has taken 0 for a result of `Outbox::sample`.
+    /// Whether a search has taken 0 for a result of `Outbox::sample`.
     pub(crate) has_samples: bool,
+    /// How far a search has come, in words. The verdict adds its caveats to that.
+    pub(crate) extent: String,
+    /// The number of states that a search has found, and not expanded. It is `None` if that is unknown,
+    /// or if the search has ended at a violation.
+    pub(crate) queue: Option<usize>,
+    /// Whether a search has seen a message that could be lost.
+    pub(crate) could_drop: bool,
+    /// `growth_hint` in terms of the library.
+    pub(crate) growth_advice: Option<String>,
     /// The omissions of recovery that a limit or the observer has caused, and not an undecided run.
     pub(crate) stopped_recovery: Vec<Omission>,
     /// The omissions that say only that a temporal property or a specification's fairness is undecided.
@@ -72,18 +87,6 @@ pub struct Facts {
     /// The invariants that a search has left open, because their failure needs timers out of order.
     pub(crate) needs_order: Vec<&'static str>,
     pub(crate) summary: Summary,
-}
-
-/// How far a check got with a property.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
-pub enum PropertyStatus {
-    /// It holds in every run within the bounds.
-    Proved,
-    /// No simulated run has violated it, but no search of the whole scenario has ended.
-    Sampled,
-    /// It was neither searched to the end nor simulated.
-    Unproved,
 }
 
 /// The [tail runs](crate::simulate::Sampler) that a simulation added to the requested runs. Its
@@ -155,6 +158,11 @@ pub struct ProgramCounts {
 }
 
 impl Facts {
+    /// Returns whether a search has expanded every state, so that it knows all that it has missed.
+    pub(crate) fn is_exhaustive(&self) -> bool {
+        self.queue == Some(0)
+    }
+
     /// Returns whether the counts and traces are those of a reduced search.
     pub fn is_reduced(&self) -> bool {
         matches!(self.reduction, Some(Reduction::Applied { .. }))
@@ -299,8 +307,6 @@ pub enum Note {
     NoInvariant,
     /// The scenario has no goal.
     NoGoal,
-    /// The monitors of these invariants recorded nothing.
-    IdleMonitors(Vec<&'static str>),
     /// No delivery led to a quiescent state, where this invariant is checked.
     NeverQuiescent(&'static str),
     /// The fairness of this refinement was not checked.
@@ -311,9 +317,6 @@ pub enum Note {
     DeterminismUnchecked,
     /// Any other remark.
     Other(String),
-    /// No run accepted these `inputs` of a client's script, which begin at the index `first`.
-    #[non_exhaustive]
-    NeverAccepted { client: ClientId, first: usize, inputs: Vec<String> },
     /// Liveness was not checked with a node that stays down, because the scenario has as many restarts
     /// as crashes, and [`may_stay_down`](crate::Scenario::may_stay_down) names no node.
     NodesRestart,
@@ -385,9 +388,6 @@ impl Note {
     }
 }
 
-/// The most inputs whose values a note shows.
-const MAX_INPUTS: usize = 5;
-
 impl fmt::Display for Note {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -397,14 +397,6 @@ impl fmt::Display for Note {
             Note::NoGoal => f.write_str(
                 "there is no goal: a protocol that does nothing would pass, too (Scenario::goal)",
             ),
-            Note::IdleMonitors(names) => {
-                let list = names.join(", ");
-                match names.len() {
-                    _ if f.alternate() => write!(f, "perhaps nothing happened that tests {list}"),
-                    1 => write!(f, "perhaps not tested: {list} (its monitor recorded nothing)"),
-                    _ => write!(f, "perhaps not tested: {list} (their monitors recorded nothing)"),
-                }
-            }
             Note::NeverQuiescent(name) => write!(
                 f,
                 "{name} is checked only in quiescent states, and no delivery led to a new one"
@@ -412,9 +404,6 @@ impl fmt::Display for Note {
             Note::SafetyOnly(name) => write!(f, "`{name}`: safety only"),
             Note::Fingerprints { states, bits } => f.write_str(&odds(*states, *bits)),
             Note::DeterminismUnchecked => f.write_str("determinism is not checked"),
-            Note::NeverAccepted { client, first, inputs } => {
-                write!(f, "no run accepted {}", name_requests(*client, *first, inputs))
-            }
             Note::ClampedClock(clock) => write!(f, "{clock}; {}", clock.advice()),
             Note::SlowerRecovery => f.write_str(
                 "runs beyond RecoveryConfig::overtaken recover too, but may take more timeouts",
@@ -485,17 +474,6 @@ impl fmt::Display for Note {
             | Note::Other(text) => f.write_str(text),
         }
     }
-}
-
-/// Names the `inputs` of a client's script, which begin at the index `first`.
-fn name_requests(client: ClientId, first: usize, inputs: &[String]) -> String {
-    let numbers = match inputs.len() {
-        1 => format!("request {}", first + 1),
-        count => format!("requests {} to {}", first + 1, first + count),
-    };
-    let more = if inputs.len() > MAX_INPUTS { ", …" } else { "" };
-    let inputs = inputs[..inputs.len().min(MAX_INPUTS)].join(", ");
-    format!("{numbers} of {client}: {inputs}{more}")
 }
 
 /// Names goals and invariants in a sentence.

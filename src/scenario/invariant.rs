@@ -6,9 +6,11 @@ use std::sync::Arc;
 
 use splitbrain_invariants::InvariantResult;
 
-use crate::invariants::{Counter, LinearizableRequests};
+use crate::invariants::{Counter, Linearizable, LinearizableRequests};
+use crate::protocol::node::try_user_code;
 use crate::protocol::{Data, Embeds, Node, NodeId, Nodes, Protocol, Shared, Span, World};
 use crate::scenario::cuts::WhenCut;
+use crate::scenario::missed::Subject;
 use crate::scenario::monitor::{LiftedMonitor, Projection};
 use crate::scenario::recovery::RecoveryConfig;
 use crate::scenario::temporal::{InnerLiveness, LivenessProperty};
@@ -508,6 +510,9 @@ impl<P: Protocol> Invariant<P> {
     /// The monitor can be one from [`invariants`](crate::invariants), or any value of your own. It
     /// is part of the explored state, so keep it small and discard what no longer matters.
     ///
+    /// A result calls the invariant `not exercised` if `project` never ran, or if the monitor checks
+    /// linearizability and no operation completed.
+    ///
     /// For an example, see [chapter 2 of the guide](crate::guide::chapter_2).
     #[doc(alias("monitor", "history variable", "linearizability"))]
     #[doc(alias("record_msg_in", "record_msg_out"))]
@@ -527,13 +532,42 @@ impl<P: Protocol> Invariant<P> {
         monitor: M,
         project: impl Fn(&mut M, &Observed<'_, P>) -> InvariantResult + Clone + Send + Sync + 'static,
     ) -> Invariant<P> {
-        let monitor = Projection { monitor, project };
-        // A monitor is any `Data`, so only the name of its type shows what it is made of.
-        let requests = type_name::<LinearizableRequests<Counter>>().split_inclusive('<').next();
-        let ignores_responses = requests.is_some_and(|path| type_name::<M>().contains(path));
+        // A monitor is any `Data`, so only the name of its type and its `Debug` output show what it is
+        // made of. The former names what an empty collection holds, and the latter the fields of a struct.
+        let has_type = |part: &str| {
+            part.split_inclusive('<').next().is_some_and(|path| type_name::<M>().contains(path))
+        };
+        let ignores_responses = has_type(type_name::<LinearizableRequests<Counter>>());
+        let is_linearizability = ignores_responses
+            || has_type(type_name::<Linearizable<Counter>>())
+            || try_user_code(|| format!("{monitor:?}"))
+                .is_ok_and(|text| text.contains("Linearizable { possible: "));
+
+        let subject = if is_linearizability { Subject::Operation } else { Subject::Observation };
+        let monitor = Projection { monitor, project, subject, has_subject: false };
         Invariant {
             ignores_responses,
             ..Invariant::new(name, description, Scope::History(Box::new(monitor)))
+        }
+    }
+
+    /// Marks a ready-made invariant whose monitor records all that it is about.
+    pub(crate) fn requiring_record(mut self) -> Invariant<P> {
+        if let Scope::History(monitor) = &mut self.scope {
+            monitor.require_record();
+        }
+        self
+    }
+
+    /// Returns what must occur before the invariant can fail.
+    pub(crate) fn subject(&self) -> Option<Subject> {
+        match &self.scope {
+            Scope::History(_) if self.responses.is_some() => Some(Subject::Obligation),
+            Scope::History(monitor) if monitor.refinement().is_some() => {
+                Some(Subject::AbstractStep)
+            }
+            Scope::History(monitor) => monitor.subject(),
+            _ => None,
         }
     }
 

@@ -12,15 +12,14 @@ use crate::protocol::{Act, NodeId, Protocol};
 use crate::scenario::node_bits::NodeBits;
 use crate::scenario::{Faults, Scenario};
 
-/// How many nodes may stay down after faults stop, besides a named one.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum StayDown {
-    /// As many as the budget has crashes without a restart.
+/// What becomes of the nodes that are down when faults stop.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(crate) enum RestartCase {
+    /// They restart if the budget has restarts, and otherwise stay down.
+    #[default]
     ByBudget,
-    /// This many, in a copy with another budget.
-    AtMost(u16),
-    /// This copy has no restarts, and stands only for the case that up to this many nodes stay down.
-    OnlyCase(u16),
+    /// They stay down. Liveness is checked only if there are some, within the [`DownLimit`].
+    StayDown,
 }
 
 /// The sets of nodes that may stay down together.
@@ -86,10 +85,10 @@ impl<P: Protocol> Scenario<P> {
     /// Returns which nodes may stay down. A wipe is a fault, so nothing forces one to happen.
     pub(crate) fn down_limit(&self) -> DownLimit {
         let Faults { crashes, restarts, .. } = self.faults;
-        let any = match self.stay_down {
-            StayDown::AtMost(max) | StayDown::OnlyCase(max) => max,
-            StayDown::ByBudget if restarts > 0 && self.runtime_kind().is_programs() => 0,
-            StayDown::ByBudget => crashes.saturating_sub(restarts),
+        let any = match self.variant.max_down {
+            Some(max) => max,
+            None if restarts > 0 && self.runtime_kind().is_programs() => 0,
+            None => crashes.saturating_sub(restarts),
         };
         DownLimit { any, one_of: self.named_down() }
     }
@@ -99,16 +98,23 @@ impl<P: Protocol> Scenario<P> {
         self.faults.crashes > 0 && self.down_limit().is_zero()
     }
 
+    /// Lets up to `max` nodes stay down besides a named one, whatever the budget, and checks all cases.
+    pub(crate) fn set_max_down(&mut self, max: u16) {
+        self.variant.max_down = Some(max);
+        self.variant.restart_case = RestartCase::ByBudget;
+    }
+
     /// Lets no node stay down, whatever the budget.
     pub(crate) fn restart_every_node(&mut self) {
-        (self.stay_down, self.may_stay_down) = (StayDown::AtMost(0), None);
+        self.set_max_down(0);
+        self.may_stay_down = None;
     }
 
     /// Lets the nodes of `limit` stay down too.
     pub(crate) fn widen_down_limit(&mut self, limit: DownLimit) {
         let own = self.down_limit();
         if self.faults.restarts > 0 {
-            self.stay_down = StayDown::AtMost(own.any.max(limit.any));
+            self.set_max_down(own.any.max(limit.any));
         }
 
         let nodes = self.nodes;
@@ -120,11 +126,16 @@ impl<P: Protocol> Scenario<P> {
         }
     }
 
-    /// Returns the scenarios in which liveness is checked. In each, the nodes that are down restart
-    /// if it has restarts, and otherwise stay down.
+    /// Whether the nodes that are down restart after faults stop.
+    #[inline]
+    pub(crate) fn restarts_down_nodes(&self) -> bool {
+        self.faults.restarts > 0 && self.variant.restart_case == RestartCase::ByBudget
+    }
+
+    /// Returns the scenarios in which liveness is checked, one for each [`RestartCase`] that applies.
     pub(crate) fn restart_cases(&self) -> impl DoubleEndedIterator<Item = Cow<'_, Scenario<P>>> {
         let limit = self.down_limit();
-        let second = (!limit.is_zero() && self.faults.restarts > 0).then_some(limit);
+        let second = (!limit.is_zero() && self.restarts_down_nodes()).then_some(limit);
         let staying_down = second.into_iter().map(|limit| Cow::Owned(self.staying_down(limit)));
         std::iter::once(Cow::Borrowed(self)).chain(staying_down)
     }
@@ -140,17 +151,16 @@ impl<P: Protocol> Scenario<P> {
 
     /// Returns the copy that checks only the case that nodes stay down, within `limit`.
     pub(crate) fn staying_down(&self, limit: DownLimit) -> Scenario<P> {
-        Scenario {
-            faults: Faults { restarts: 0, ..self.faults },
-            stay_down: StayDown::OnlyCase(limit.any),
-            may_stay_down: Some(limit.one_of),
-            ..self.clone()
-        }
+        let mut case = self.clone();
+        case.variant.restart_case = RestartCase::StayDown;
+        case.variant.max_down = Some(limit.any);
+        case.may_stay_down = Some(limit.one_of);
+        case
     }
 
     /// Whether this is such a copy.
     pub(crate) fn is_case_of_staying_down(&self) -> bool {
-        matches!(self.stay_down, StayDown::OnlyCase(_))
+        self.variant.restart_case == RestartCase::StayDown
     }
 
     /// Whether this case checks liveness from a state in which these nodes are `down`.

@@ -1,6 +1,7 @@
 //! Scenarios: the description of a system to check.
 //!
 //! - `constructors`: the defaults; `builder`: the builder methods.
+//! - `variant`: the rules that an engine changes in its copies.
 //! - `validate`: rejects inconsistent settings.
 //! - `rules`: timer bounds, clocks and state constraints; `guards`: when an input may be sent.
 //! - `outline`: what happens in the runs that a search prefers.
@@ -15,13 +16,13 @@
 //! - `simulation`: the fault and workload settings of a simulation; `clients`: what its clients send next.
 //! - `sampled_inputs`: which inputs of a strategy a run and a search get.
 //! - `byzantine`, `connections`: the wrappers of a protocol; `wrapped`: what they share;
-//!   `lifted`: converts rules for them, and for type erasure.
+//!   `lifted`: converts rules for them, and for type erasure; `parts`: what each such conversion replaces.
 //! - `cuts`: the links that stay cut after faults stop; `lasting`: the nodes that stay down, and the
 //!   disks that are lost; `node_bits`: a set of nodes.
 //! - `convergence`: the settings of `converges`.
 //! - `failure`: a violation, with its cause and the faults and settings that it depends on.
-//! - `verdict`: the result of a check; `facts`: the notes that qualify it; `unreplayable`: a
-//!   failure that has no counterexample.
+//! - `verdict`: the result of a check; `rows`: what it claims of each property; `missed`: what never
+//!   occurred; `facts`: the notes that qualify it; `unreplayable`: a failure that has no counterexample.
 //! - `document`: a ready-made check for CRDTs; `rebuilding`: finds a
 //!   view of a CRDT that differs only sometimes.
 //! - `states`: the builder methods for transition systems; `temporal`: their liveness properties;
@@ -55,13 +56,16 @@ mod guards;
 pub(crate) mod incremental;
 pub(crate) mod lasting;
 pub(crate) mod lifted;
+pub(crate) mod missed;
 mod monitor;
 mod node_bits;
 pub(crate) mod outline;
+mod parts;
 pub(crate) mod rebuilding;
 pub(crate) mod recovery;
 pub(crate) mod refinement;
 pub(crate) mod responses;
+pub(crate) mod rows;
 pub(crate) mod rules;
 pub(crate) mod sampled_inputs;
 pub(crate) mod simulation;
@@ -73,6 +77,7 @@ pub(crate) mod text;
 pub(crate) mod undecided;
 pub(crate) mod unreplayable;
 mod validate;
+mod variant;
 pub(crate) mod verdict;
 mod wrapped;
 
@@ -88,18 +93,19 @@ pub(crate) use incremental::CheckFactory;
 pub(crate) use invariant::{
     DETERMINISTIC, Invariant, InvariantKind, MonitorState, NO_PANIC, NodesFn, Scope,
 };
-pub(crate) use lasting::{DownLimit, StayDown};
+pub(crate) use lasting::{DownLimit, RestartCase};
 pub(crate) use node_bits::NodeBits;
+pub(crate) use parts::TypedParts;
 pub(crate) use recovery::RecoveryRules;
 pub(crate) use refinement::{AbstractState, RefinementKind};
 pub(crate) use simulation::{FaultKinds, Operations, SampledOperation, SimulationConfig};
 pub(crate) use temporal::{ClaimKind, Claims};
+pub(crate) use variant::{OrderUse, StepRules, Variant};
 
 use std::collections::BTreeMap;
 
 use crate::protocol::{Act, ClientId, Links, NodeId, Outbox, Protocol, Step};
 use crate::scenario::invariant::Goal;
-use crate::scenario::recovery::OrderUse;
 use crate::util::lists::distinct;
 use crate::util::names::choose_among;
 use crate::util::scan::{Id, with_names};
@@ -108,15 +114,6 @@ pub use outline::Waypoint;
 pub(crate) use rules::{ClientScript, ConstraintPredicate, StateConstraint, TimingAssumption};
 pub use rules::{Clocks, TimerRule, Timers, To};
 pub use validate::InvalidScenario;
-
-/// Which rules of its scenario a replayed step must obey. After faults stop, they all apply.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum StepRules {
-    All,
-    /// The input guards and the timing assumptions, but not the bound on clock skew, which no handler affects.
-    OnStates,
-    None,
-}
 
 /// A system to check: a protocol, a cluster, a workload, the allowed faults, invariants, goals and
 /// bounds.
@@ -149,15 +146,8 @@ pub struct Scenario<P: Protocol> {
     pub names: Vec<&'static str>,
     /// The delivery guarantees of the network.
     pub links: Links,
-    /// Set by [`Scenario::keep_timer_delays`].
-    pub(crate) keeps_timer_delays: bool,
     /// Whether `scripts` has inputs of the protocol's strategy, which only a search sends.
     pub(crate) has_sampled_scripts: bool,
-    /// Only the copies that searches make have another value than the default.
-    pub(crate) timer_order: OrderUse,
-    /// Set for a file of version 1, whose nodes knew only the sealed machines in their states.
-    pub(crate) forgets_machines: bool,
-    pub(crate) step_rules: StepRules,
     /// Bounds on timeouts in exploration. A timer without a rule fires any number of times.
     pub timers: Vec<TimerRule<P>>,
     /// Timing assumptions; see [`Scenario::timers_wait_for`].
@@ -168,7 +158,6 @@ pub struct Scenario<P: Protocol> {
     pub(crate) input_guards: Vec<InputGuard<P>>,
     /// The fault budget of exploration. It also sets the default kinds of fault in simulation.
     pub faults: Faults,
-    pub(crate) stay_down: StayDown,
     /// The nodes of [`Scenario::may_stay_down`], if that was called.
     pub(crate) may_stay_down: Option<NodeBits>,
     /// The nodes that may crash; all of them if `None`.
@@ -183,7 +172,7 @@ pub struct Scenario<P: Protocol> {
     pub goals: Vec<Goal<P>>,
     /// The maximum depth of exploration; unlimited if `None`.
     pub depth: Option<u32>,
-    /// The state constraints; see [`Scenario::constraint`].
+    /// The declared [state constraints](Scenario::constraint), which the variant may ignore.
     pub(crate) constraints: Vec<StateConstraint<P>>,
     /// A description and a list of steps. Exploration starts after these steps.
     pub prefix: Option<(&'static str, Vec<Step<P>>)>,
@@ -193,6 +182,7 @@ pub struct Scenario<P: Protocol> {
     pub(crate) simulation: SimulationConfig<P>,
     /// Set if the protocol's type is erased.
     pub(crate) typed_events: Option<EventUse>,
+    pub(crate) variant: Variant,
 }
 
 /// # Inspecting a scenario
@@ -399,7 +389,7 @@ impl<P: Protocol> Scenario<P> {
 
     /// Removes invariants, without changing the timer delays that other predicates see.
     pub(crate) fn retain_invariants(&mut self, keep: impl FnMut(&Invariant<P>) -> bool) {
-        self.keeps_timer_delays = self.outbox().keeps_delays;
+        self.variant.keeps_timer_delays = self.outbox().keeps_delays;
         self.invariants.retain(keep);
     }
 
@@ -413,9 +403,9 @@ impl<P: Protocol> Scenario<P> {
     pub(crate) fn outbox(&self) -> Outbox<P> {
         let mut out = Outbox::new(self.nodes);
         out.keeps_delays =
-            self.keeps_timer_delays || self.invariants.iter().any(Invariant::is_liveness);
+            self.variant.keeps_timer_delays || self.invariants.iter().any(Invariant::is_liveness);
         out.tracks_order = self.tracks_order();
-        out.choices.forgets_machines = self.forgets_machines;
+        out.choices.forgets_machines = self.variant.forgets_machines;
         self.constrain(&mut out);
         out
     }
@@ -459,6 +449,12 @@ impl<P: Protocol> Scenario<P> {
     /// # Errors
     /// The error names the first problem, and says how to fix it.
     pub fn validate(&self) -> Result<(), InvalidScenario> {
+        self.check_settings()?;
+        self.check_wipes()
+    }
+
+    /// Checks what every copy that an engine makes, and the scenario of a stored file, must satisfy too.
+    pub(crate) fn check_settings(&self) -> Result<(), InvalidScenario> {
         let checks = [
             Self::check_no_byzantine_inputs,
             Self::check_connections,

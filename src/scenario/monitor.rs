@@ -5,10 +5,11 @@ use std::cmp::Ordering;
 use std::fmt::{self, Debug};
 use std::hash::{Hash, Hasher};
 
-use splitbrain_invariants::InvariantResult;
+use splitbrain_invariants::{InvariantResult, completed_operations};
 
 use crate::protocol::{ClientId, Data, Embeds, NodeId, Protocol, World};
 use crate::scenario::invariant::inner_nodes;
+use crate::scenario::missed::Subject;
 use crate::scenario::responses::AnyObligations;
 use crate::scenario::{AbstractState, Claims, Reason, RefinementKind};
 
@@ -102,7 +103,13 @@ pub(crate) trait Monitor<P: Protocol>: Any + Send + Sync + Debug {
     fn observe_action(&mut self, _: &P::Timer) -> InvariantResult {
         Ok(())
     }
-    /// Whether it has observed a visible action of a specification, or opened an obligation.
+    /// Returns its subject, unless it checks a refinement or responses.
+    fn subject(&self) -> Option<Subject> {
+        None
+    }
+    /// Makes [`Subject::Record`] its subject.
+    fn require_record(&mut self) {}
+    /// Whether it has observed its subject or a visible action of a specification, or opened an obligation.
     /// Comparisons ignore this.
     fn has_seen_action(&self) -> bool {
         false
@@ -117,6 +124,9 @@ pub(crate) trait Monitor<P: Protocol>: Any + Send + Sync + Debug {
 pub(super) struct Projection<M, F> {
     pub(super) monitor: M,
     pub(super) project: F,
+    pub(super) subject: Subject,
+    /// Whether the subject has occurred. A record shows in `monitor` instead.
+    pub(super) has_subject: bool,
 }
 
 /// Downcasts another state of the same monitor.
@@ -135,10 +145,30 @@ where
     F: Fn(&mut M, &Observed<'_, P>) -> InvariantResult + Clone + Send + Sync + 'static,
 {
     fn observe(&mut self, observed: &Observed<'_, P>) -> InvariantResult {
-        (self.project)(&mut self.monitor, observed)
+        if self.has_subject || self.subject == Subject::Record {
+            return (self.project)(&mut self.monitor, observed);
+        }
+
+        let before = completed_operations();
+        let result = (self.project)(&mut self.monitor, observed);
+        self.has_subject = self.subject == Subject::Observation || completed_operations() != before;
+        result
+    }
+    fn subject(&self) -> Option<Subject> {
+        Some(self.subject)
+    }
+    fn require_record(&mut self) {
+        self.subject = Subject::Record;
+    }
+    fn has_seen_action(&self) -> bool {
+        self.has_subject
     }
     fn clone_box(&self) -> Box<dyn Monitor<P>> {
-        Box::new(Projection { monitor: self.monitor.clone(), project: self.project.clone() })
+        Box::new(Projection {
+            monitor: self.monitor.clone(),
+            project: self.project.clone(),
+            ..*self
+        })
     }
     fn dyn_cmp(&self, other: &dyn Monitor<P>) -> Ordering {
         self.monitor.cmp(&downcast::<P, Self>(other).monitor)
@@ -200,6 +230,9 @@ impl<O: Embeds<P>, P: Protocol> Monitor<O> for LiftedMonitor<O, P> {
     }
     fn observe_action(&mut self, action: &O::Timer) -> InvariantResult {
         O::timer_in(action).map_or(Ok(()), |action| self.monitor.observe_action(&action))
+    }
+    fn subject(&self) -> Option<Subject> {
+        self.monitor.subject()
     }
     fn has_seen_action(&self) -> bool {
         self.monitor.has_seen_action()

@@ -108,7 +108,8 @@ impl<P: Protocol> Waypoint<P> {
         Waypoint::of(description, node.into(), Pattern::Handled(Arc::new(is_input)))
     }
 
-    /// The node emits an event. It may do so in the step of the previous waypoint.
+    /// The node emits an event. It may do so in the step of the previous waypoint, or in
+    /// [`start`](Protocol::start). The nodes start in the order of their ids.
     pub fn event(
         description: &str,
         node: impl Into<To>,
@@ -221,24 +222,39 @@ impl<P: Protocol> Debug for Waypoint<P> {
 }
 
 /// Returns how many of the `next` waypoints happen in one step, which emits `events` and leads to
-/// `nodes`. An initial state has no step.
+/// `nodes`.
 ///
 /// The step itself comes before its events and its state, so only the first waypoint can be that step.
 pub(crate) fn count_happening<P: Protocol>(
     next: &[Waypoint<P>],
-    step: Option<(&Step<P>, &[P::Event])>,
+    (step, events): (&Step<P>, &[P::Event]),
+    nodes: (&P, &Nodes<P>),
+) -> usize {
+    let own = usize::from(next.first().is_some_and(|waypoint| waypoint.is_step(step)));
+    own + count_observed(&next[own..], events.iter().map(|event| (step.node, event)), nodes)
+}
+
+/// Returns how many of the `next` waypoints are among these events of nodes, in order, or are
+/// conditions that `nodes` satisfy.
+pub(crate) fn count_observed<'a, P: Protocol>(
+    next: &[Waypoint<P>],
+    mut events: impl Iterator<Item = (NodeId, &'a P::Event)>,
     (protocol, nodes): (&P, &Nodes<P>),
 ) -> usize {
-    let mut events = step.map_or(&[][..], |(_, events)| events).iter();
-    let mut happens = |is_first: bool, waypoint: &Waypoint<P>| match (&waypoint.pattern, step) {
-        (Pattern::Nothing, _) => (waypoint.reached)(protocol, nodes),
-        (_, None) => false,
-        (Pattern::Event(matches), Some((step, _))) => {
-            waypoint.node.admits(step.node) && events.any(|event| matches(event))
+    let happens = |waypoint: &&Waypoint<P>| match &waypoint.pattern {
+        Pattern::Nothing => (waypoint.reached)(protocol, nodes),
+        Pattern::Event(matches) => {
+            events.any(|(node, event)| waypoint.node.admits(node) && matches(event))
         }
-        (_, Some((step, _))) => is_first && waypoint.is_step(step),
+        Pattern::Crash | Pattern::Restart | Pattern::Handled(_) | Pattern::Step(_) => false,
     };
-    next.iter().enumerate().take_while(|(index, waypoint)| happens(*index == 0, waypoint)).count()
+    next.iter().take_while(happens).count()
+}
+
+/// Whether an event of `start` may be one of these waypoints.
+pub(crate) fn may_begin_with_event<P: Protocol>(waypoints: &[Waypoint<P>]) -> bool {
+    let first = waypoints.iter().find(|waypoint| !waypoint.is_condition());
+    first.is_some_and(|waypoint| matches!(waypoint.pattern, Pattern::Event(_)))
 }
 
 /// Returns the crashes and restarts that these waypoints name.
@@ -254,7 +270,7 @@ pub(crate) fn faults_of<P: Protocol>(waypoints: &[Waypoint<P>]) -> Faults {
 /// # Outlines
 impl<P: Protocol> Scenario<P> {
     /// Adds an outline: what happens, in order. Any other steps may come before, between and after
-    /// its waypoints. It begins once the nodes have started, and after the prefix.
+    /// its waypoints. It begins as the nodes start, or else after the prefix.
     ///
     /// A search prefers the states that are furthest along, so it reaches depths that a full search
     /// cannot. It checks all properties on its way and after the last waypoint. If it ends and no
@@ -358,8 +374,6 @@ pub struct FurthestRun {
     pub missed: Option<String>,
     /// The diagram of the run, which marks the waypoints.
     pub diagram: String,
-    /// Whether the search has tried only one value of a sample, so that other runs may get further.
-    pub(crate) has_samples: bool,
 }
 
 impl FurthestRun {

@@ -6,7 +6,7 @@ use crate::protocol::{Links, Protocol, Span};
 use crate::scenario::cuts::CutRule;
 use crate::scenario::facts::InFlightLoss;
 use crate::scenario::verdict::Omission;
-use crate::scenario::{Invariant, InvariantKind, Scenario};
+use crate::scenario::{Invariant, InvariantKind, OrderUse, Scenario};
 
 /// The fairness assumptions and limits that apply after faults stop; see
 /// [`Invariant::recovers`](crate::Invariant::recovers).
@@ -86,18 +86,6 @@ impl RecoveryRules {
     }
 }
 
-/// What a scenario does about the [order](crate::system::timer_order) of a node's timers.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum OrderUse {
-    /// Timers fire in any order, but liveness is checked only while they have kept theirs. States that
-    /// differ only in the order are equal, so this does not suit a search.
-    Observed,
-    /// Liveness is checked under every order.
-    Ignored,
-    /// A search keeps the order, which is a part of each state.
-    Enforced,
-}
-
 impl<P: Protocol> Invariant<P> {
     /// Whether it is about what happens after faults stop.
     pub(crate) fn is_liveness(&self) -> bool {
@@ -113,7 +101,7 @@ impl<P: Protocol> Invariant<P> {
 impl<P: Protocol> Scenario<P> {
     /// Whether the state of each node has the order of its timers.
     pub(crate) fn tracks_order(&self) -> bool {
-        match self.timer_order {
+        match self.variant.timer_order {
             OrderUse::Observed => {
                 self.invariants.iter().any(Invariant::keeps_order) && self.has_model_timers()
             }
@@ -124,10 +112,8 @@ impl<P: Protocol> Scenario<P> {
 
     /// Returns the scenario that judges the failures of a search which has ignored the order.
     pub(crate) fn observing_order(&self) -> Cow<'_, Scenario<P>> {
-        match self.timer_order {
-            OrderUse::Ignored => {
-                Cow::Owned(Scenario { timer_order: OrderUse::Observed, ..self.clone() })
-            }
+        match self.variant.timer_order {
+            OrderUse::Ignored => Cow::Owned(self.with_timer_order(OrderUse::Observed)),
             OrderUse::Observed | OrderUse::Enforced => Cow::Borrowed(self),
         }
     }

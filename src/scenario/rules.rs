@@ -153,25 +153,32 @@ impl<P: Protocol> Scenario<P> {
         self.timers.iter().any(|rule| self.excludes_for_clock(rule, me) && rule.of.include(timer))
     }
 
+    /// Returns the state constraints that end a run.
+    #[inline]
+    pub(crate) fn applied_constraints(&self) -> &[StateConstraint<P>] {
+        if self.variant.ignores_constraints { &[] } else { &self.constraints }
+    }
+
     pub(crate) fn has_constraint(&self) -> bool {
-        !self.constraints.is_empty()
+        !self.applied_constraints().is_empty()
     }
 
     /// Whether a state constraint reads the global state.
     pub(crate) fn has_global_constraint(&self) -> bool {
-        self.constraints.iter().any(|it| matches!(it.predicate, ConstraintPredicate::World(_)))
+        let mut constraints = self.applied_constraints().iter();
+        constraints.any(|constraint| matches!(constraint.predicate, ConstraintPredicate::World(_)))
     }
 
     /// Describes all state constraints in one line.
     pub(crate) fn describe_constraints(&self) -> String {
-        map_vec(&self.constraints, |constraint| constraint.description).join(", and ")
+        map_vec(self.applied_constraints(), |constraint| constraint.description).join(", and ")
     }
 
     /// Whether `node` satisfies the constraints, if each is on single nodes. Otherwise only
     /// [`includes`](Self::includes) applies them.
     pub(crate) fn includes_node(&self, me: NodeId, node: &Node<P>) -> bool {
         self.has_global_constraint()
-            || self.constraints.iter().all(|constraint| match &constraint.predicate {
+            || self.applied_constraints().iter().all(|constraint| match &constraint.predicate {
                 ConstraintPredicate::Nodes(predicate) => predicate(&self.protocol, me, node),
                 ConstraintPredicate::World(_) => unreachable!("no constraint is global"),
             })
@@ -179,13 +186,15 @@ impl<P: Protocol> Scenario<P> {
 
     /// Whether `world` satisfies all state constraints.
     pub(crate) fn includes(&self, world: &World<P>) -> bool {
-        self.constraints.iter().all(|it| it.predicate.includes(&self.protocol, world))
+        let mut constraints = self.applied_constraints().iter();
+        constraints.all(|constraint| constraint.predicate.includes(&self.protocol, world))
     }
 
     /// Gives `out` the constraints of a transition system, whose `next` may panic outside them.
+    /// That holds even if the variant ignores them.
     pub(crate) fn constrain(&self, out: &mut Outbox<P>) {
         out.constraints.clear();
-        if self.has_constraint() && self.protocol.as_transitions().is_some() {
+        if !self.constraints.is_empty() && self.protocol.as_transitions().is_some() {
             out.constraints.extend(self.constraints.iter().map(|it| it.predicate.clone()));
         }
     }

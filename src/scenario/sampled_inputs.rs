@@ -81,10 +81,13 @@ impl<I: std::fmt::Debug + 'static> RandomInputs<I> {
 }
 
 impl<P: Protocol> Scenario<P> {
-    /// Returns the protocol's strategy, unless the settings of the simulation generate the requests.
+    /// Returns the protocol's strategy, unless the settings of the simulation generate the requests, or
+    /// allow no client without a script.
     pub(crate) fn random_inputs(&self) -> Option<RandomInputs<P::Input>> {
-        let mut inputs =
-            self.protocol.random_inputs().filter(|_| !self.simulation.generates_requests())?;
+        if self.simulation.generates_requests() || self.simulation.clients == 0 {
+            return None;
+        }
+        let mut inputs = self.protocol.random_inputs()?;
         let has_inputs = self.scripts.iter().any(|script| !script.inputs.is_empty());
         if has_inputs && !self.has_sampled_scripts {
             inputs.first_client = self.scripts.len() as u8;
@@ -143,11 +146,9 @@ impl<P: Protocol> Scenario<P> {
         (self.scripts.is_empty() || inputs(&self.scripts) == inputs(&sampled)).then_some(sampled)
     }
 
-    /// Returns whether simulated runs may stand in for a search that has not reached `what`. A goal may
-    /// need other inputs, but a script of the user must do what it is written for.
-    pub(crate) fn may_need_other_inputs(&self, what: &str) -> bool {
-        let is_goal = self.goals.iter().any(|goal| goal.name == what);
-        self.has_random_inputs() && (is_goal || self.scripts_from_strategy().is_some())
+    /// Returns whether a strategy has all the inputs, so that the scripts of a search only stand in for it.
+    pub(crate) fn has_only_random_inputs(&self) -> bool {
+        self.scripts_from_strategy().is_some()
     }
 
     /// Returns a hash of the inputs that the strategy gives a run, to notice when it has changed.

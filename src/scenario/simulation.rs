@@ -34,7 +34,8 @@ pub struct SimulationConfig<P: Protocol> {
     pub kinds: Option<FaultKinds>,
     /// How many nodes stay available despite faults. A hand-written plan must respect this too.
     pub keeps: MinAvailable,
-    /// The maximum number of clients. Each run picks a random number up to this.
+    /// The maximum number of clients whose requests are generated. Each run picks a random number up
+    /// to this. With 0, a [strategy](Protocol::random_inputs) has no clients either.
     pub clients: u8,
     /// Generates the requests of clients. If `None`, they send the inputs given to
     /// [`Scenario::client`].
@@ -112,6 +113,10 @@ impl<P: Protocol> SimulationConfig<P> {
 
     /// Sets the workload: **up to** `clients` clients, whose requests `request` generates. Each run
     /// picks a random number of clients, so only some runs have the maximum.
+    ///
+    /// These runs do not send the [scripts](Scenario::client), whose requests may have the same ids. If
+    /// the scripts have other inputs, a pass is followed by runs that send only those. To mix scripts
+    /// with random requests, use [`Protocol::random_inputs`].
     pub fn clients(mut self, clients: u8, request: ClientRequest<P>) -> Self {
         self.clients = clients;
         self.request = Some(request);
@@ -122,7 +127,8 @@ impl<P: Protocol> SimulationConfig<P> {
     /// `keys` keys.
     ///
     /// Each run picks a random mix and timing of operations, what clients do when there is no
-    /// answer, and whether they wait for an answer before the next request.
+    /// answer, and whether they wait for an answer before the next request. Scripts are sent as
+    /// with [`clients`](Self::clients()).
     pub fn operations(
         mut self,
         clients: u8,

@@ -1,7 +1,7 @@
 //! The parts of [`Scenario::validate`], and its error. Each part returns the message of that error.
 
 use crate::protocol::node::{catch_without_poll, in_user_code};
-use crate::protocol::{Links, NodeId, Protocol, Span};
+use crate::protocol::{Act, Links, NodeId, Protocol, Span};
 use crate::scenario::clients::MAX_CLIENTS;
 use crate::scenario::{InvariantKind, Scenario};
 use crate::util::errors::converts_to_string;
@@ -42,6 +42,22 @@ impl<P: Protocol> Scenario<P> {
             }
         }
         Ok(())
+    }
+
+    /// Refuses wipes that neither a search nor a simulation can inject.
+    pub(crate) fn check_wipes(&self) -> Result<(), InvalidScenario> {
+        let has_crash = self.max_crashes() > 0
+            || self.count_in_prefix(&Act::Crash) > 0
+            || self.has_explicit_kinds();
+        if self.faults.wipes == 0 || has_crash && self.node_ids().any(|node| self.can_crash(node)) {
+            return Ok(());
+        }
+
+        let remedy = if has_crash { "list a node in `may_crash`" } else { "add `crashes: 1`" };
+        Err(InvalidScenario(format!(
+            "a disk is wiped when a crashed node restarts, but no node can crash: {remedy}, or \
+             remove `wipes`"
+        )))
     }
 
     pub(super) fn check_client_count(&self) -> Result<(), String> {

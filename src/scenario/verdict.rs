@@ -20,6 +20,10 @@ use crate::util::words::pluralize;
 pub enum Omission {
     /// A limit on time, memory or states, a signal or an I/O error ended the check. Holds the reason.
     Stopped(String),
+    /// The budget of a default check was spent before a search had ended.
+    OutOfBudget,
+    /// No search can check a part of the scenario, such as its progress goal. Holds the reason.
+    Unsearchable(String),
     /// The search began after one run that follows the outline, and skipped the others.
     Waypoints,
     /// An [`Invariant::recovers`](crate::Invariant::recovers) was neither proved nor refuted.
@@ -64,12 +68,24 @@ pub enum Omission {
     },
 }
 
+impl Omission {
+    /// Whether it leaves out only a proof, so that a sample may stand in for the work.
+    pub(crate) fn is_only_proof(&self) -> bool {
+        matches!(self, Omission::OutOfBudget | Omission::Unsearchable(_))
+    }
+}
+
+/// The text of [`Omission::OutOfBudget`].
+pub(crate) const OUT_OF_BUDGET: &str = "the search did not end within the budget";
+
 impl fmt::Display for Omission {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Omission::Stopped(why) | Omission::Pruned(why) | Omission::Unchecked(why) => {
-                f.write_str(why)
-            }
+            Omission::Stopped(why)
+            | Omission::Unsearchable(why)
+            | Omission::Pruned(why)
+            | Omission::Unchecked(why) => f.write_str(why),
+            Omission::OutOfBudget => f.write_str(OUT_OF_BUDGET),
             Omission::Unconfirmed { violation: Violation { invariant, reason, .. }, why } => {
                 write!(
                     f,

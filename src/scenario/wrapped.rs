@@ -6,7 +6,7 @@ use crate::protocol::connections::ConnectionFault;
 use crate::protocol::{Embeds, Node, Protocol, Step};
 use crate::scenario::lifted::{InnerMessage, InnerWorld};
 use crate::scenario::rules::TimerFn;
-use crate::scenario::{ClientScript, Scenario, SimulationConfig, TimerRule, Timers};
+use crate::scenario::{ClientScript, Scenario, SimulationConfig, TimerRule, Timers, TypedParts};
 use crate::util::function_id::UserFn;
 use crate::util::lists::map_vec;
 
@@ -29,42 +29,22 @@ impl<P: Protocol> Scenario<P> {
             !self.simulation.generates_requests(),
             "`simulation` cannot be carried over to a cluster with {feature}: call it after `{method}`"
         );
-        Scenario {
-            model: self.model,
-            name: self.name,
-            bug: self.bug,
-            parameters: self.parameters,
-            protocol: wrap(self.protocol),
-            nodes: self.nodes,
-            min_nodes: self.min_nodes,
-            names: self.names,
-            links: self.links,
-            keeps_timer_delays: self.keeps_timer_delays,
-            timer_order: self.timer_order,
-            stay_down: self.stay_down,
-            may_stay_down: self.may_stay_down,
-            forgets_machines: self.forgets_machines,
-            step_rules: self.step_rules,
+        self.with_parts(TypedParts {
+            protocol: wrap(self.protocol.clone()),
             timers: map_vec(&self.timers, TimerRule::lifted),
             timing_assumptions: map_vec(&self.timing_assumptions, |it| it.lifted(inner_message)),
             scripts: map_vec(&self.scripts, |script| ClientScript {
                 inputs: script.inputs.clone(),
             }),
-            has_sampled_scripts: self.has_sampled_scripts,
             input_guards: map_vec(&self.input_guards, |guard| guard.lifted(inner)),
-            faults: self.faults,
-            may_crash: self.may_crash,
-            lost_only_when_down: self.lost_only_when_down,
-            clocks: self.clocks,
             invariants: map_vec(&self.invariants, |invariant| invariant.clone().lifted(inner)),
             goals: map_vec(&self.goals, |goal| goal.clone().seen_through()),
-            depth: self.depth,
             constraints: map_vec(&self.constraints, |constraint| constraint.lifted(inner)),
-            prefix: self.prefix.map(|(name, steps)| (name, map_vec(&steps, lift_step))),
+            prefix: self.prefix.as_ref().map(|(name, steps)| (*name, map_vec(steps, lift_step))),
             waypoints: map_vec(&self.waypoints, |waypoint| waypoint.lifted(inner_message)),
-            simulation: lift_simulation(self.simulation),
-            typed_events: self.typed_events,
-        }
+            simulation: lift_simulation(self.simulation.clone()),
+            typed_events: self.typed_events.clone(),
+        })
     }
 
     /// Whether `timer` stands for a Byzantine message or a fault of a connection.

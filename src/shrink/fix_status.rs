@@ -166,7 +166,7 @@ pub(crate) fn bounded_by(scenario: &AnyScenario, trace: &[AnyStep]) -> AnyScenar
         }
     }
     if stays_within_constraint(scenario, trace) {
-        bounded.constraints.clone_from(&scenario.constraints);
+        bounded.variant.ignores_constraints = scenario.variant.ignores_constraints;
     }
     // What happens after faults stop depends on which kinds of fault there are.
     if scenario.has_invariant(InvariantKind::Recovers)

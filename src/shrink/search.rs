@@ -121,7 +121,7 @@ fn search(
 pub(super) fn shorter(shrinker: &mut TraceShrinker<'_>) -> Minimality {
     let mut bounded = within_budget_of(&shrinker.scenario, &shrinker.failing);
     if shrinker.allowed.constrained {
-        bounded.constraints.clone_from(&shrinker.scenario.constraints);
+        bounded.variant.ignores_constraints = shrinker.scenario.variant.ignores_constraints;
     }
     // The trace's own counts imply the other bounds on timers. A prefix need not keep their turns.
     if shrinker.allowed.searched && shrinker.scenario.prefix.is_none() {
@@ -184,10 +184,9 @@ pub(crate) fn proves_shortest(
 
 /// Returns the scenario limited to the inputs, timeouts, faults and ticks that the trace spent.
 pub(super) fn within_budget_of(scenario: &AnyScenario, trace: &[AnyStep]) -> AnyScenario {
-    let mut bounded = scenario.clone();
+    let mut bounded = scenario.ignoring_constraints();
     bounded.prefix = None;
     bounded.waypoints = Vec::new();
-    bounded.constraints.clear();
     bounded.depth = None;
     let mut faults = Faults::NONE;
     let mut timers: VecMap<&Value, u16> = VecMap::new();
@@ -240,7 +239,7 @@ pub(super) fn within_budget_of(scenario: &AnyScenario, trace: &[AnyStep]) -> Any
     let is_added = |step: &AnyStep| step.act == AnyAct::Crash && named.contains(step.node);
     faults.crashes -= u16::from(trace.iter().any(is_added));
     bounded.faults = faults;
-    bounded.stay_down = crate::scenario::StayDown::AtMost(scenario.down_limit().any);
+    bounded.set_max_down(scenario.down_limit().any);
     bounded.scripts = scripts;
     bounded.clocks.until = ticks.into_iter().max().unwrap_or(0);
     bounded

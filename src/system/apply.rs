@@ -78,7 +78,7 @@ impl<P: Protocol> World<P> {
             Act::Timeout(timer) => self.check_timeout(scenario, step, timer),
             Act::Input { input, .. } => {
                 ensure(node.up, Disabled::Down)?;
-                let is_allowed = scenario.step_rules == StepRules::None
+                let is_allowed = scenario.variant.step_rules == StepRules::None
                     || scenario.guards_allow(self, me, input);
                 ensure(is_allowed, Disabled::InputGuarded(input))?;
                 ensure(node.accepts(&scenario.protocol, me, input), Disabled::InputRefused(input))
@@ -86,7 +86,7 @@ impl<P: Protocol> World<P> {
             Act::Tick => {
                 ensure(node.clock.is_some(), Disabled::NoClock)?;
                 let is_allowed =
-                    scenario.step_rules != StepRules::All || self.may_tick(scenario, me);
+                    scenario.variant.step_rules != StepRules::All || self.may_tick(scenario, me);
                 ensure(is_allowed, Disabled::MaxSkew)
             }
             Act::Crash => {
@@ -122,7 +122,7 @@ impl<P: Protocol> World<P> {
         ensure(self.peer_allows(scenario, timer), Disabled::WrongPeerState(timer))?;
 
         match self.blocking_assumption(scenario, me, timer) {
-            Some(assumption) if scenario.step_rules != StepRules::None => {
+            Some(assumption) if scenario.variant.step_rules != StepRules::None => {
                 Err(Disabled::HeldBack { timer, assumption })
             }
             Some(_) | None => Ok(()),

@@ -288,7 +288,7 @@ impl<'a> Continuation<'a> {
             out: Outbox::new(nodes.len()),
             recording: Recording::default(),
         };
-        run.out.choices.forgets_machines = scenario.forgets_machines;
+        run.out.choices.forgets_machines = scenario.variant.forgets_machines;
         for me in ids() {
             run.begin_outages(me);
             let node = run.nodes[me.index()].clone();
@@ -296,7 +296,7 @@ impl<'a> Continuation<'a> {
                 node.timers
                     .iter()
                     .for_each(|(timer, delay)| run.set_timer(me, timer, Some(*delay)));
-            } else if scenario.faults.restarts > 0 {
+            } else if scenario.restarts_down_nodes() {
                 run.schedule(run.detection_delay(), me, ScheduledEvent::Restart);
             }
         }
@@ -307,7 +307,7 @@ impl<'a> Continuation<'a> {
     /// Lets the sends of a node fail if their receiver stays down, under the rules of `with_tcp`.
     fn begin_outages(&mut self, me: NodeId) {
         let scenario = self.scenario;
-        if !scenario.has_tcp() || scenario.faults.restarts > 0 || !self.nodes[me].up {
+        if !scenario.has_tcp() || scenario.restarts_down_nodes() || !self.nodes[me].up {
             return;
         }
         let outage = Outage { is_down: true, is_sending: false, confirmations: None };
@@ -467,7 +467,7 @@ impl<'a> Continuation<'a> {
         }
         self.now = time;
         if let ScheduledEvent::Report { input, subject } = &event
-            && self.scenario.faults.restarts == 0
+            && !self.scenario.restarts_down_nodes()
             && time <= end / 2
         {
             self.schedule(

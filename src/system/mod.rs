@@ -12,8 +12,8 @@
 //! - `handler_result` compares the results of two calls of a handler.
 //! - `real_loops` repeats a loop on machines that a search has compared by their keys.
 //! - `growth` names what keeps growing along a run.
-//! - `untested` reports invariants that may hold vacuously, and `requests` the requests that no run
-//!   accepted.
+//! - `subjects`, `requests` and `quiescence` track what has not occurred, and `caveats` has the notes
+//!   that qualify a pass.
 //! - `search_tree` stores the states of a small search.
 //! - `replay` replays traces. `sent_messages` and `causality` find the causes of their steps.
 //! - `untyped` erases the protocol's type, so that the engines are compiled once. `explicit`
@@ -22,6 +22,7 @@
 pub(crate) mod apply;
 pub(crate) mod behaviour;
 pub(crate) mod causality;
+pub(crate) mod caveats;
 pub(crate) mod checks;
 pub(crate) mod convergence;
 mod disabled;
@@ -30,6 +31,7 @@ pub(crate) mod growth;
 pub(crate) mod handler_result;
 pub(crate) mod labels;
 pub(crate) mod monitors;
+pub(crate) mod quiescence;
 pub(crate) mod real_loops;
 pub(crate) mod refinement;
 pub(crate) mod replay;
@@ -38,8 +40,8 @@ pub(crate) mod search_state;
 pub(crate) mod search_tree;
 pub(crate) mod sent_messages;
 pub(crate) mod starts;
+pub(crate) mod subjects;
 pub(crate) mod timer_order;
-pub(crate) mod untested;
 pub(crate) mod untyped;
 pub(crate) mod waiting;
 
@@ -54,4 +56,4 @@ pub(crate) use requests::Unaccepted;
 pub(crate) use search_state::{CheckScope, LastStep, MessageAction, SearchState};
 pub(crate) use search_tree::{ReachedBy, SearchTree};
 pub(crate) use starts::Start;
-pub(crate) use untested::UnchangedMonitors;
+pub(crate) use subjects::UnchangedMonitors;

@@ -3,7 +3,7 @@
 use std::any::Any;
 
 use crate::protocol::node::try_user_code;
-use crate::protocol::{Act, Node, NodeId, Outbox, Panic, Protocol, Step};
+use crate::protocol::{Act, ClientId, Node, NodeId, Outbox, Panic, Protocol, Step};
 use crate::scenario::invariant::{Goal, GoalCondition, Observed};
 use crate::scenario::{MonitorState, Reason};
 use crate::system::untyped::AnyProtocol;
@@ -19,6 +19,8 @@ pub(crate) struct Observations {
     pub(crate) changed: Vec<usize>,
     /// Whether a handler has called [`Outbox::sample`], in this step or an earlier one.
     pub(crate) has_sampled: bool,
+    /// The requests that the step has answered, if clients [wait](Protocol::awaited_answers).
+    pub(crate) answers: Vec<(ClientId, u32)>,
     /// The panic of the handler, or else the first of a goal.
     pub(crate) panicked: Option<Panic>,
     /// The index of the monitor or goal that is running. Goals are numbered after the monitors.

@@ -1,10 +1,10 @@
 //! Finds the requests that no run of a check has accepted.
 
 use crate::protocol::{Act, ClientId, RandomInputs, Step};
-use crate::scenario::facts::Note;
-use crate::scenario::{Invariant, To};
+use crate::scenario::To;
+use crate::scenario::missed::Missed;
 use crate::system::search_state::initial_monitors;
-use crate::system::untyped::{AnyProtocol, AnyScenario, AnyStep, Value};
+use crate::system::untyped::{AnyInvariant, AnyScenario, AnyStep, Value};
 use crate::system::{Dispatcher, Observations, SearchState};
 
 /// The requests at the end of each script that no run has sent. A list may leave out clients that have none.
@@ -25,20 +25,6 @@ impl Unaccepted {
             false => Vec::new(),
         };
         Unaccepted { left, withheld }
-    }
-
-    /// Records a state of a search in which a client has sent `count` requests, and `waits` or not.
-    pub(crate) fn observe(
-        &mut self,
-        scenario: &AnyScenario,
-        client: usize,
-        count: u16,
-        waits: bool,
-    ) {
-        self.accept(scenario, client, count.into());
-        if !waits {
-            self.release(scenario, client, count.into());
-        }
     }
 
     /// Records that a client no longer waits for any of its first `count` requests.
@@ -84,29 +70,24 @@ impl Unaccepted {
         }
     }
 
-    /// Like [`unreached`](Self::unreached), for a simulation, whose requests may come from a strategy.
-    pub(crate) fn unreached_by_runs(
-        &self,
-        scenario: &AnyScenario,
-        only: Option<&str>,
-    ) -> Vec<String> {
-        let mut unreached = self.of_scripts(scenario).unreached(scenario, only);
-        let Some(inputs) = scenario.random_inputs() else { return unreached };
+    /// Like [`missed`](Self::missed), for a simulation, whose requests may come from a strategy.
+    pub(crate) fn missed_by_runs(&self, scenario: &AnyScenario, only: Option<&str>) -> Vec<Missed> {
+        let mut missed = self.of_scripts(scenario).missed(scenario, only, &|_, _| false);
+        let Some(inputs) = scenario.random_inputs() else { return missed };
+
         let left = self.left.get(usize::from(inputs.first_client)).copied().unwrap_or(0);
         if left == expected_requests(&inputs) {
-            unreached.push("a random input that a node accepts".to_string());
-            return unreached;
-        }
-        let describe = |invariant: &AnyInvariant| {
-            format!(
+            missed.push(Missed::Other("a random input that a node accepts".to_string()));
+        } else if left > 0
+            && let Some(invariant) = checked_responses(scenario, only).next()
+        {
+            missed.push(Missed::Other(format!(
                 "a client's second random input, so `{}` was not checked for it: its node may stay \
                  busy, or set `RandomInputs::per_client` to 1",
                 invariant.name
-            )
-        };
-        unreached
-            .extend(checked_responses(scenario, only).next().filter(|_| left > 0).map(describe));
-        unreached
+            )));
+        }
+        missed
     }
 
     /// Removes the requests that other runs have accepted.
@@ -117,72 +98,54 @@ impl Unaccepted {
         }
     }
 
-    /// Returns each client with the two parts of its script, unless all of it was accepted.
-    fn scripts<'s>(
+    /// Returns what keeps each client from finishing its script. `is_guarded` says whether only an input
+    /// guard refuses a request.
+    pub(crate) fn missed(
         &self,
-        scenario: &'s AnyScenario,
-    ) -> impl Iterator<Item = (ClientId, (Requests<'s>, Requests<'s>))> {
-        let scripts = scenario.scripts.iter().zip(&self.left).enumerate();
-        scripts.filter(|(_, (_, left))| **left > 0).map(|(client, (script, left))| {
-            (
-                ClientId(client as u8),
-                script.inputs.split_at(script.inputs.len().saturating_sub(*left)),
-            )
-        })
-    }
+        scenario: &AnyScenario,
+        only: Option<&str>,
+        is_guarded: &dyn Fn(To, &Value) -> bool,
+    ) -> Vec<Missed> {
+        let mut missed = Vec::new();
+        for (index, (script, &left)) in scenario.scripts.iter().zip(&self.left).enumerate() {
+            let (client, first) = (ClientId(index as u8), script.inputs.len().saturating_sub(left));
+            let rest = &script.inputs[first..];
+            let Some((to, next)) = rest.first() else { continue };
 
-    pub(crate) fn notes(&self, scenario: &AnyScenario) -> Vec<Note> {
-        let note =
-            |(client, (accepted, rest)): (_, (Requests<'_>, Requests<'_>))| Note::NeverAccepted {
-                client,
-                first: accepted.len(),
-                inputs: rest.iter().map(|(_, input)| format!("{input:?}")).collect(),
-            };
-        self.scripts(scenario).map(note).collect()
-    }
-
-    /// Describes the requests that a client never sends because it waits, and those that leave `responds`
-    /// untested. Each of the latter would open an obligation, at a node that has accepted an earlier request
-    /// of its client, and so may be stuck.
-    pub(crate) fn unreached(&self, scenario: &AnyScenario, only: Option<&str>) -> Vec<String> {
-        let mut unreached = Vec::new();
-        for (client, (accepted, rest)) in self.scripts(scenario) {
-            if self.withheld.get(usize::from(client.0)) == Some(&rest.len()) {
-                unreached.push(describe_withheld(client, accepted.len(), &rest[0].1));
-                continue;
-            }
-            unreached.extend((accepted.len() + 1..).zip(rest).find_map(|(number, (to, input))| {
-                let mut nodes = scenario.node_ids().filter(|node| {
-                    to.admits(*node) && accepted.iter().any(|(to, _)| to.admits(*node))
-                });
-                let name = nodes.find_map(|node| {
-                    opened_by(
-                        scenario,
-                        &Step::new(node, Act::Input { client, input: input.clone() }),
-                        only,
-                    )
-                })?;
-                Some(format!(
-                    "request {number} of {client} (`{input:?}`), so `{name}` was not checked for \
-                     it: its node may stay busy, or the runs end too soon"
-                ))
-            }));
+            missed.push(if self.withheld.get(index) == Some(&rest.len()) {
+                Missed::Answer { client, number: first - 1 }
+            } else if let Some(obligation) = missed_obligation(scenario, client, first, only) {
+                obligation
+            } else {
+                let inputs = rest.iter().map(|(_, input)| format!("{input:?}")).collect();
+                Missed::Inputs { client, first, inputs, is_guarded: is_guarded(*to, next) }
+            });
         }
-        unreached
+        missed
     }
 }
 
-type Requests<'s> = &'s [(To, Value)];
-type AnyInvariant = Invariant<AnyProtocol>;
-
-/// Describes the `input` that follows the first `sent` requests of a waiting client.
-fn describe_withheld(client: ClientId, sent: usize, input: &Value) -> String {
-    format!(
-        "request {} of {client} (`{input:?}`): the client waits for the answer to its last one, but \
-         in no run did `Protocol::awaited_answers` return `({client}, {})`",
-        sent + 1,
-        sent - 1
-    )
+/// Returns the request of a script, from the index `first` on, that leaves `responds` untested. It would
+/// open an obligation at a node that has accepted an earlier request of its client, and so may be stuck.
+fn missed_obligation(
+    scenario: &AnyScenario,
+    client: ClientId,
+    first: usize,
+    only: Option<&str>,
+) -> Option<Missed> {
+    let (accepted, rest) = scenario.scripts[usize::from(client.0)].inputs.split_at(first);
+    (first + 1..).zip(rest).find_map(|(number, (to, input))| {
+        let mut nodes = scenario
+            .node_ids()
+            .filter(|node| to.admits(*node) && accepted.iter().any(|(to, _)| to.admits(*node)));
+        let name = nodes.find_map(|node| {
+            opened_by(scenario, &Step::new(node, Act::Input { client, input: input.clone() }), only)
+        })?;
+        Some(Missed::Other(format!(
+            "request {number} of {client} (`{input:?}`), so `{name}` was not checked for it: its \
+             node may stay busy, or the runs end too soon"
+        )))
+    })
 }
 
 /// The second request of a client shows that the first has not left its node stuck.

@@ -221,6 +221,7 @@ impl<P: Protocol> SearchState<P> {
         }
         self.lives = std::mem::take(&mut out.choices.lives);
         observations.has_sampled = out.choices.has_sampled;
+        observations.answers = scenario.answers_in(out);
 
         // A replay may exceed the budget, and then leaves the usage as it is.
         if let Ok(Some(usage)) = self.budget_usage.after(scenario, step) {

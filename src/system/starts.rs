@@ -149,21 +149,27 @@ impl<P: Protocol> Start<P> {
     /// Returns all distinct initial states, ordered by their choices. If several choices lead to
     /// one state, it has the goals and marks of all of them.
     pub(crate) fn all(scenario: &Scenario<P>) -> Vec<Start<P>> {
-        let mut taken = vec![Vec::new(); scenario.nodes];
         let mut found: Vec<Start<P>> = Vec::new();
         let mut seen: BTreeMap<SearchState<P>, usize> = BTreeMap::new();
+        Start::for_each(scenario, &mut |start| match seen.get(&start.state) {
+            Some(&index) => found[index].merge(start),
+            None => {
+                seen.insert(start.state.clone(), found.len());
+                found.push(start);
+            }
+        });
+        found
+    }
+
+    /// Calls `visit` for each combination of initial choices, even if several lead to one state.
+    pub(crate) fn for_each(scenario: &Scenario<P>, visit: &mut dyn FnMut(Start<P>)) {
+        let mut taken = vec![Vec::new(); scenario.nodes];
         let mut out = outbox_for_all_starts(scenario);
         loop {
             let (start, next) =
                 Start::with_choices(scenario, |me| taken[me.index()].clone(), &mut out);
-            match seen.get(&start.state) {
-                Some(&index) => found[index].merge(start),
-                None => {
-                    seen.insert(start.state.clone(), found.len());
-                    found.push(start);
-                }
-            }
-            let Some((index, choices)) = next else { return found };
+            visit(start);
+            let Some((index, choices)) = next else { return };
             taken[index.index()] = choices;
             taken[index.index() + 1..].fill(Vec::new());
         }

@@ -37,6 +37,15 @@ impl<P: Protocol> Scenario<P> {
             || self.has_connections()
     }
 
+    /// Returns the requests that a handler has answered, if clients wait.
+    #[inline]
+    pub(crate) fn answers_in(&self, out: &Outbox<P>) -> Vec<(ClientId, u32)> {
+        if out.events.is_empty() || !self.waits_without_retries() {
+            return Vec::new();
+        }
+        out.events.iter().filter_map(|event| self.answered_by(event)).collect()
+    }
+
     /// Returns the client and the number of the request that an event answers.
     fn answered_by(&self, event: &P::Event) -> Option<(ClientId, u32)> {
         let (protocol, erased): (&dyn Any, &dyn Any) = (&self.protocol, event);

@@ -1,7 +1,6 @@
 //! [`Scenario::check`]: converts its options to a request, and the report to a [`Checked`].
 
 use std::any::type_name;
-use std::str::FromStr;
 use std::time::Duration;
 
 use crate::check::fix::FixRequest;
@@ -12,6 +11,7 @@ use crate::scenario::audit::KnownViolation;
 use crate::scenario::facts::Note;
 use crate::scenario::{DETERMINISTIC, Scenario};
 use crate::system::untyped::AnyScenario;
+use crate::testing::environment::{BUDGET_ENV_VAR, Environment, SEED_ENV_VAR, is_budget};
 use crate::testing::error::TestError;
 use crate::testing::progress::TestObserver;
 use crate::testing::settings::{Settings, default_effort, run_request, use_this_machine};
@@ -19,10 +19,6 @@ use crate::testing::{Checked, LimitReached, Recheck, WarningKind};
 
 /// The time after which the default budget counts as spent, however slow the handlers are.
 pub(super) const DEFAULT_TIME: Duration = Duration::from_secs(300);
-
-/// The environment variables that replace the default seed and budget.
-const SEED_ENV_VAR: &str = "SPLITBRAIN_SEED";
-const BUDGET_ENV_VAR: &str = "SPLITBRAIN_BUDGET";
 
 const KNOCKOUTS_ADVICE: &str =
     "CheckOptions::knockouts tests whether any property needs each timer and durable state";
@@ -47,9 +43,8 @@ impl<P: Protocol> Scenario<P> {
     /// A pass also has [warnings](Checked::warnings) of what the scenario did not ask. The short
     /// checks for them add a few seconds to a proof.
     ///
-    /// To look further, set `SPLITBRAIN_BUDGET` to a multiple of the budget, or `SPLITBRAIN_SEED` to
-    /// another seed. The module `testing` says [how the budget is
-    /// spent](crate::testing#how-the-budget-is-spent).
+    /// To look further, set [`SPLITBRAIN_BUDGET` or `SPLITBRAIN_SEED`](crate::testing#more-work-and-other-seeds).
+    /// The module `testing` says [how the budget is spent](crate::testing#how-the-budget-is-spent).
     ///
     /// For an example, see the [crate documentation](crate#example).
     ///
@@ -68,7 +63,7 @@ impl<P: Protocol> Scenario<P> {
     /// For an example, see [`Checked`](crate::testing::Checked#example).
     ///
     /// # Panics
-    /// If the scenario is invalid.
+    /// If the scenario is invalid, or the value of a variable is.
     #[track_caller]
     pub fn check_using(&self, options: &CheckOptions) -> Checked<P>
     where
@@ -95,8 +90,7 @@ impl<P: Protocol> Scenario<P> {
 #[must_use]
 pub struct CheckOptions {
     request: CheckRequest,
-    pub(super) time: Option<Duration>,
-    /// Where these are `None`, the environment decides.
+    time: Option<Duration>,
     seed: Option<u64>,
     budget: Option<f64>,
     denies_warnings: bool,
@@ -124,7 +118,7 @@ impl CheckOptions {
 
     /// Sets the budget as a multiple of the default, which takes about a minute on two cores.
     /// It is counted in steps and states, so the result does not depend on the machine's speed.
-    /// This overrides `SPLITBRAIN_BUDGET`.
+    /// `SPLITBRAIN_BUDGET` multiplies it.
     ///
     /// # Panics
     /// Unless `factor` is positive and finite.
@@ -136,13 +130,13 @@ impl CheckOptions {
     }
 
     /// Stops after this time on the wall clock, even if some budget is left. The default is five
-    /// minutes, and grows with the budget. If it ends only the work that is added for lack of a proof,
-    /// the result has a note, and can still pass.
+    /// minutes, and grows with the budget. A `SPLITBRAIN_BUDGET` above 1 multiplies this time too. If it
+    /// ends only the work that is added for lack of a proof, the result has a note, and can still pass.
     pub fn time(self, time: Duration) -> Self {
         CheckOptions { time: Some(time), ..self }
     }
 
-    /// Sets the seed of the simulation, and overrides `SPLITBRAIN_SEED`. The default is 1. Checks with
+    /// Sets the seed of the simulation, which `SPLITBRAIN_SEED` changes. The default is 1. Checks with
     /// different seeds have unrelated runs.
     pub fn seed(mut self, seed: u64) -> Self {
         self.seed = Some(seed);
@@ -157,7 +151,7 @@ impl CheckOptions {
 
     /// Makes the runs of [`Scenario::simulate`], as `splitbrain check --runs` does, instead of
     /// sampling runs within the budget. The search and these runs must each hold by
-    /// themselves, and the runs are the check of a progress goal.
+    /// themselves, and the runs are the check of a progress goal. `SPLITBRAIN_BUDGET` multiplies them.
     ///
     /// # Panics
     /// If `runs` is 0.
@@ -219,7 +213,7 @@ impl CheckOptions {
         self
     }
 
-    /// [Allows](Self::allow) every warning, so that no short check runs.
+    /// [Allows](Self::allow) every warning, so that none of their short checks runs.
     pub fn no_warnings(mut self) -> Self {
         self.request.warnings.allowed = WarningKind::all().collect();
         self
@@ -256,12 +250,13 @@ impl CheckOptions {
         &'a self,
         declared: &'a AnyScenario,
         timer_type: &'static str,
+        environment: Environment,
     ) -> Result<FixRequest<'a>, TestError> {
         self.setting_aside(declared)?;
         Ok(FixRequest {
-            request: self.prepare(&declared.name)?.0,
+            request: self.prepare(&declared.name, environment).0,
             known: &self.request.known,
-            recheck: self.recheck,
+            recheck: self.recheck.multiplied(environment.budget),
             has_own_effort: self.budget.is_some() || self.request.runs.is_some(),
             ..FixRequest::new(declared, timer_type)
         })
@@ -281,28 +276,39 @@ impl CheckOptions {
         })
     }
 
+    fn own_seed(&self) -> u64 {
+        self.seed.unwrap_or(self.request.seed)
+    }
+
+    /// Returns the limit on time, if the test has set one.
+    pub(super) fn own_time(&self, environment: Environment) -> Option<Duration> {
+        self.time.map(|time| environment.time(time))
+    }
+
     /// Returns the request for this machine, and the observer that enforces its limits.
-    fn prepare(&self, name: &str) -> Result<(CheckRequest, TestObserver), TestError> {
+    fn prepare(&self, name: &str, environment: Environment) -> (CheckRequest, TestObserver) {
         let mut request = self.request.clone();
-        let seed =
-            explicit_or_env(self.seed, SEED_ENV_VAR, "an integer from 0 to 2^64 - 1", |_| true)?;
-        let budget = explicit_or_env(
-            self.budget,
-            BUDGET_ENV_VAR,
-            "a positive number, such as 10",
-            is_budget,
-        )?;
         request.warnings.short_checks = true;
-        request.seed = seed.unwrap_or(request.seed);
-        request.budget = budget.unwrap_or(request.budget);
-        let observer = self.observer(name, &mut request);
-        Ok((request, observer))
+        request.seed = environment.seed(self.own_seed());
+        request.budget = self.budget.unwrap_or(request.budget) * environment.budget;
+        request.runs = request.runs.map(|runs| environment.runs(runs));
+
+        let observer = self.observer(name, &mut request, environment);
+        (request, observer)
     }
 
     /// Adapts a request to this machine, and returns the observer that enforces its limits.
-    pub(super) fn observer(&self, name: &str, request: &mut CheckRequest) -> TestObserver {
+    pub(super) fn observer(
+        &self,
+        name: &str,
+        request: &mut CheckRequest,
+        environment: Environment,
+    ) -> TestObserver {
         use_this_machine(&mut request.threads, &mut request.memory);
-        let time = self.time.unwrap_or(DEFAULT_TIME.saturating_mul(request.budget.ceil() as u32));
+
+        // Requested runs are multiplied however small the budget is.
+        let budgets = request.budget.max(environment.budget).ceil() as u32;
+        let time = self.own_time(environment).unwrap_or(DEFAULT_TIME.saturating_mul(budgets));
         let mut observer = TestObserver::with_time_limit(name, time);
         observer.is_default_check = true;
         observer.threads = request.threads;
@@ -310,29 +316,16 @@ impl CheckOptions {
         observer
     }
 
-    /// Returns a note with the environment variables that have changed the request.
-    fn environment_note(&self, request: &CheckRequest, report: &CheckReport) -> Option<Note> {
-        let mut variables = Vec::new();
-        if self.seed.is_none() && request.seed != self.request.seed {
-            variables.push(format!("{SEED_ENV_VAR}={}", request.seed));
-        }
-        if self.budget.is_none() && request.budget != self.request.budget {
-            variables.push(format!("{BUDGET_ENV_VAR}={}", request.budget));
-        }
-        let note = format!("to repeat this check, set {}", variables.join(" "));
-        let note = if report.passes() { Note::Detail(note) } else { Note::Other(note) };
-        (!variables.is_empty()).then_some(note)
-    }
-
-    /// Says how to look further than the request.
-    fn advice_after_pass(&self, request: &CheckRequest) -> String {
-        let (budget, seed) = ((request.budget * 10.0).ceil(), request.seed.wrapping_add(1));
+    /// Says how to look further than these settings.
+    fn advice_after_pass(&self, environment: Environment) -> String {
+        let budget = (self.budget.unwrap_or(environment.budget) * 10.0).ceil();
+        let seed = self.seed.unwrap_or(environment.seed).wrapping_add(1);
         let longer = match self.budget {
             Some(_) => format!("CheckOptions::budget({budget:?}) checks for longer"),
             None => format!("{BUDGET_ENV_VAR}={budget} checks for longer"),
         };
         match self.seed {
-            _ if !request.simulates => longer,
+            _ if !self.request.simulates => longer,
             Some(_) => format!("{longer}, and CheckOptions::seed({seed}) samples other runs"),
             None => format!("{longer}, and {SEED_ENV_VAR}={seed} samples other runs"),
         }
@@ -344,20 +337,21 @@ fn run_check(
     timer_type: &'static str,
     options: &CheckOptions,
 ) -> Result<(CheckReport, Settings), TestError> {
-    let (mut request, mut observer) = options.prepare(&scenario.name)?;
+    let environment = Environment::read()?;
+    let (mut request, mut observer) = options.prepare(&scenario.name, environment);
     request.shrinking = Some(default_effort(scenario));
     let scenario = &options.setting_aside(scenario)?;
     let (mut report, mut settings) = run_request(scenario, timer_type, &request, &mut observer)?;
 
-    let seed = report.counterexamples.first().and_then(|it| seed_note(options, &request, &it.file));
-    report.facts.notes.extend(seed);
-    let environment = options.environment_note(&request, &report);
-    report.facts.notes.extend(environment);
+    if let Some(found) = report.counterexamples.first() {
+        report.facts.notes.extend(seed_note(options, environment, &found.file));
+    }
+    environment.add_note(&mut report);
 
     if report.passes() && !report.verdict.holds() {
         settings.further.push(match observer.limits.reached() {
             Some(LimitReached::Time(_)) => "CheckOptions::time allows more time".to_string(),
-            _ => options.advice_after_pass(&request),
+            _ => options.advice_after_pass(environment),
         });
     }
     if report.passes() && report.may_have_knockouts && !request.warnings.knockouts {
@@ -370,36 +364,14 @@ fn run_check(
 /// Returns a note if the seed in a counterexample is not the one that repeats its check.
 fn seed_note(
     options: &CheckOptions,
-    request: &CheckRequest,
+    environment: Environment,
     file: &Counterexample,
 ) -> Option<Note> {
     let FoundBy::Simulate { seed: derived, .. } = file.found_by else { return None };
     let setting = match options.seed {
-        Some(seed) => format!("CheckOptions::seed({seed})"),
-        None => format!("{SEED_ENV_VAR}={}", request.seed),
+        Some(seed) if environment.seed == 1 => format!("CheckOptions::seed({seed})"),
+        Some(_) | None => format!("{SEED_ENV_VAR}={}", environment.seed),
     };
     let note = format!("{setting} repeats this check; the run's seed {derived} is derived from it");
-    (derived != request.seed).then_some(Note::Other(note))
-}
-
-fn is_budget(factor: &f64) -> bool {
-    *factor > 0.0 && factor.is_finite()
-}
-
-/// Returns the explicit value, or else that of an environment variable that is not empty.
-fn explicit_or_env<T: FromStr>(
-    explicit: Option<T>,
-    variable: &'static str,
-    expected: &'static str,
-    is_valid: fn(&T) -> bool,
-) -> Result<Option<T>, TestError> {
-    let text = std::env::var_os(variable).unwrap_or_default();
-    let text = text.to_string_lossy();
-    if explicit.is_some() || text.trim().is_empty() {
-        return Ok(explicit);
-    }
-    match text.trim().parse().ok().filter(is_valid) {
-        Some(value) => Ok(Some(value)),
-        None => Err(TestError::InvalidVariable { variable, value: text.into_owned(), expected }),
-    }
+    (derived != environment.seed(options.own_seed())).then_some(Note::Other(note))
 }

@@ -4,15 +4,15 @@ use std::fmt;
 use std::sync::{Arc, OnceLock};
 
 use crate::check::CheckReport;
-use crate::check::report::Finding;
 use crate::counterexample::Counterexample;
 use crate::counterexample::finish::Finished;
 use crate::explain::{CompactDiagram, Highlights, RenderedTrace};
 use crate::explore::coverage::Coverage;
 use crate::protocol::{Protocol, Saved};
-use crate::scenario::Scenario;
-use crate::scenario::facts::Facts;
+use crate::scenario::facts::{Facts, quote_all};
+use crate::scenario::rows::{Row, Withheld};
 use crate::scenario::verdict::Verdict;
+use crate::scenario::{DETERMINISTIC, NO_PANIC, Scenario};
 use crate::system::untyped::{AnyProtocol, AnyScenario};
 use crate::testing::engines::run_simulation;
 use crate::testing::goal_trace::trace_to_goal;
@@ -161,6 +161,47 @@ impl<P: Saved> Checked<P> {
         self.assert_pass(&self.verdict, Required::NoViolation);
     }
 
+    /// Like [`assert_no_violation`](Checked::assert_no_violation), but the properties with these
+    /// `names` must be proved for every run within the bounds. Use it to pin a result such as "safety is
+    /// proved, and liveness is sampled":
+    ///
+    /// ```
+    /// # use splitbrain::{Saved, Scenario};
+    /// fn safety_is_proved<P: Saved>(scenario: &Scenario<P>) {
+    ///     scenario.check().assert_proves(["election-safety", "log-matching"]);
+    /// }
+    /// ```
+    ///
+    /// # Panics
+    /// As `assert_no_violation`, or if one of these properties is unknown, only partly proved, only
+    /// sampled or not exercised.
+    #[track_caller]
+    pub fn assert_proves(&self, names: impl IntoIterator<Item = impl AsRef<str>>) {
+        let mut unproved = Vec::new();
+        for name in names {
+            let name = name.as_ref();
+            self.scenario.require_property(name).unwrap_or_else(|why| panic!("{why}"));
+            if !self.proves(name) {
+                unproved.push(name.to_string());
+            }
+        }
+
+        let scenario = self.scenario.erased_saved();
+        let result = self.text(&scenario, &self.verdict, Required::NoViolation);
+        if !unproved.is_empty() && result.printer().is_pass() {
+            let names = quote_all(unproved.iter().map(String::as_str));
+            let text = self.text(&scenario, &self.verdict, Required::Holds).to_text();
+            fail(&format!("{names} should be proved\n{}", text.trim_end()));
+        }
+        self.assert_no_violation();
+    }
+
+    fn proves(&self, name: &str) -> bool {
+        // Every search checks these, so the proof of any property includes them.
+        let is_implied = name == NO_PANIC || name == DETERMINISTIC;
+        self.rows().iter().any(|row| row.is_proof() && (is_implied || row.property == name))
+    }
+
     /// Like [`assert_no_violation`](Checked::assert_no_violation), but accepts the
     /// [known violations](super::CheckOptions::known_violation).
     ///
@@ -219,7 +260,8 @@ impl<P: Saved> Checked<P> {
     ///
     /// # Panics
     /// If that waypoint happens, an earlier one does not, the search has not ended, a property is
-    /// violated or a goal is not reached. Also if the outline does not have exactly one such waypoint.
+    /// violated or a goal is not reached. Also if the search has [withheld](Withheld) random values or
+    /// inputs, or if the outline does not have exactly one such waypoint.
     #[doc(alias = "assert_no_discovery")]
     #[track_caller]
     pub fn assert_cannot_happen(&self, waypoint: &str) {
@@ -227,6 +269,7 @@ impl<P: Saved> Checked<P> {
         let index = scenario.find_waypoint(waypoint).unwrap_or_else(|why| panic!("{why}"));
         let result = self.text(&scenario, &self.verdict, Required::NoViolation);
         let run = self.facts().furthest_run.as_ref();
+        let withholds = |what| self.rows().iter().any(|row| row.withheld.contains(&what));
 
         let why = match (&self.verdict, run) {
             (Verdict::Violated { .. }, _) => "a property is violated",
@@ -234,8 +277,14 @@ impl<P: Saved> Checked<P> {
                 "`{waypoint}` should be impossible, but it happens\n\n{}",
                 run.diagram
             )),
-            (_, Some(run)) if run.has_samples => {
+            _ if withholds(Withheld::Samples) => {
                 "that is not proved, because a search tries only one value of Outbox::sample"
+            }
+            _ if withholds(Withheld::RandomInputs) => {
+                "that is not proved, because a search does not send the inputs of the strategy"
+            }
+            _ if withholds(Withheld::GeneratedRequests) => {
+                "that is not proved, because a search sends no generated requests"
             }
             (Verdict::Vacuous { .. }, Some(run)) if run.reached.len() < index => {
                 "an earlier waypoint already is, so the test says nothing about it"
@@ -252,14 +301,20 @@ impl<P: Saved> Checked<P> {
         ))
     }
 
+    /// Returns what each engine has shown of each property. For an example, see [`Row`].
+    pub fn rows(&self) -> &[Row] {
+        &self.report.facts.rows
+    }
+
     /// Returns the bounds, notes and omissions that qualify the verdict.
     pub fn facts(&self) -> &Facts {
         &self.report.facts
     }
 
     /// Returns the warnings of a [`check`](Scenario::check) that passes: what its scenario did not ask.
-    /// A [simulation](Scenario::simulate) can have `repeated-inputs`. They do not affect the verdict. The assertions print them even without `--nocapture`, and save
-    /// their traces in `target/splitbrain/warnings`.
+    /// `explore` and `simulate` can have `unexercised`, and `simulate` also `repeated-inputs`. They do not
+    /// affect the verdict. The assertions print them even without `--nocapture`, and save their traces
+    /// in `target/splitbrain/warnings`.
     ///
     /// [`CheckOptions::allow`](super::CheckOptions::allow) turns one off, and
     /// [`deny_warnings`](super::CheckOptions::deny_warnings) makes them fail the test.
@@ -271,8 +326,7 @@ impl<P: Saved> Checked<P> {
     /// [`ExploreOptions::coverage`](crate::explore::ExploreOptions::coverage) has asked for it.
     /// Assertions print it, for `--nocapture`.
     pub fn coverage(&self) -> Option<&Coverage> {
-        let Finding::Explored(explored) = &self.report.finding else { return None };
-        explored.coverage.as_ref()
+        self.report.finding.searched()?.coverage.as_ref()
     }
 
     /// Returns the counterexample as a trace that can be rendered as text or as a diagram.

@@ -11,6 +11,7 @@ use crate::shrink::Effort;
 use crate::simulate::campaign::Extras;
 use crate::simulate::{Campaign, Plans, RunId, Sampler};
 use crate::system::untyped::AnyScenario;
+use crate::testing::environment::Environment;
 use crate::testing::error::TestError;
 use crate::testing::memory::cores;
 use crate::testing::progress::TestObserver;
@@ -62,13 +63,16 @@ impl<P: Protocol> Scenario<P> {
     /// same `seed` gives the same runs. Each is followed by short runs with frequent faults, which
     /// take about as many steps, and some by runs with long delays; see [`Sampler`].
     ///
+    /// `SPLITBRAIN_BUDGET` [multiplies](crate::testing#more-work-and-other-seeds) `runs`, and
+    /// `SPLITBRAIN_SEED` changes `seed`.
+    ///
     /// Unlike exploration, simulation cannot prove that a bug is absent. If clients send their scripts
     /// once, a pass is followed by a short check in which they repeat them; see [`Checked::warnings`].
     ///
     /// For an example, see [`Checked`](crate::testing::Checked#example).
     ///
     /// # Panics
-    /// If the scenario is [invalid](Scenario::validate).
+    /// If the scenario is [invalid](Scenario::validate), or the value of one of these variables is.
     #[doc(alias("spawn_simulation", "fuzz"))]
     #[track_caller]
     pub fn simulate(&self, runs: u64, seed: u64) -> Checked<P>
@@ -113,6 +117,9 @@ pub(super) fn run_simulation(
 ) -> Result<(CheckReport, Settings), TestError> {
     let SimulationOptions { runs, seed, sampler, time_limit, shrink_tries, ref known, .. } =
         *options;
+    let environment = Environment::read()?;
+    let (runs, seed) = (environment.runs(runs), environment.seed(seed));
+
     for known in known {
         scenario.require_property(&known.invariant).map_err(TestError::UnknownProperty)?;
     }
@@ -133,7 +140,7 @@ pub(super) fn run_simulation(
         Some(tries) => Some(Effort { tries, ..default_effort(scenario) }),
     };
 
-    let mut observer = TestObserver::with_time_limit(&scenario.name, time_limit);
+    let mut observer = TestObserver::with_time_limit(&scenario.name, environment.time(time_limit));
     observer.threads = threads;
     if shrink_tries.is_some() {
         observer.shrink_limit = Duration::MAX;
@@ -141,7 +148,8 @@ pub(super) fn run_simulation(
         observer.shrink_limit = COSTLY_SHRINK_LIMIT;
     }
 
-    let (report, settings) = run_request(scenario, "", &request, &mut observer)?;
+    let (mut report, settings) = run_request(scenario, "", &request, &mut observer)?;
+    environment.add_note(&mut report);
     let preempted = without_added_runs(options, &report);
     Ok((report, Settings { preempted, ..settings }))
 }

@@ -48,7 +48,7 @@ fn without_bounds_for_recovery(scenario: &AnyScenario) -> Option<AnyScenario> {
     });
     let is_bounded = !scenario.timers.is_empty() || scenario.has_constraint();
     (recovers && is_bounded).then(|| {
-        let mut unbounded = scenario.clone().without_constraint();
+        let mut unbounded = scenario.ignoring_constraints();
         unbounded.timers.iter_mut().for_each(|rule| rule.firing = TimerBound::Any);
         unbounded
     })

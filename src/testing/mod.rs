@@ -22,6 +22,7 @@ mod check;
 mod checked;
 mod coverage;
 mod engines;
+mod environment;
 mod error;
 mod failure;
 mod features;

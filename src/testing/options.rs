@@ -57,7 +57,7 @@ impl SimulationOptions {
 
     /// Stops after this time on the wall clock, even in the middle of a run. The verdict is then
     /// inconclusive, unless a run has failed; its counterexample is shrunk only for the time that
-    /// remains.
+    /// remains. A `SPLITBRAIN_BUDGET` above 1 multiplies this time.
     pub fn time(self, time: Duration) -> Self {
         SimulationOptions { time_limit: time, ..self }
     }

@@ -56,6 +56,11 @@ pub(super) fn run_request(
     let mut report = run(scenario, timer_type, request, observer)
         .map_err(|error| TestError::of_check(&scenario.name, error))?;
 
+    if report.passes() {
+        let unexercised = std::mem::take(&mut report.facts.summary.unexercised);
+        report.warnings.add_unexercised(&unexercised, &request.warnings);
+    }
+
     let is_out_of_time = matches!(observer.limits.reached(), Some(LimitReached::Time(_)));
     if is_out_of_time && !report.passes() {
         report.facts.summary.help.push("the option `time` allows more time".to_string());

@@ -62,7 +62,7 @@ impl ResultText<'_> {
             page.list("short checks", &self.report.warnings.tried, " · ");
             self.settings.further.iter().for_each(|advice| page.row("further", advice));
         }
-        if let Finding::Explored(explored) = &self.report.finding
+        if let Some(explored) = self.report.finding.searched()
             && let Some(coverage) = &explored.coverage
         {
             page.block(&describe_coverage(self.scenario, coverage));
@@ -95,7 +95,7 @@ impl ResultText<'_> {
     #[inline]
     fn print_failure(&self, page: &mut Page) {
         let printer = self.printer();
-        let (cause, _) = printer.cause();
+        let cause = printer.cause();
         if self.report.counterexamples.is_empty() {
             page.line(&format!("{}: {cause}", printer.result()));
         }
@@ -164,9 +164,9 @@ impl ResultText<'_> {
             }
         }
 
-        // A simulation has no option to allow a warning.
+        // Only the default check has an option to allow a warning.
         if let Some(warning) = found.first()
-            && matches!(self.report.finding, Finding::Explored(_))
+            && matches!(self.report.finding, Finding::Joined(_))
         {
             let call = format!("check_using(&CheckOptions::new().allow(\"{}\"))", warning.kind());
             page.row("help", &format!("to accept a warning: {call}"));

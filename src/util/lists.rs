@@ -37,6 +37,17 @@ pub(crate) fn distinct<T: Ord>(items: impl IntoIterator<Item = T>) -> Vec<T> {
     list
 }
 
+/// Returns the first of each of a few items, in the given order.
+pub(crate) fn without_repeats<T: PartialEq>(items: impl IntoIterator<Item = T>) -> Vec<T> {
+    let mut list = Vec::new();
+    for item in items {
+        if !list.contains(&item) {
+            list.push(item);
+        }
+    }
+    list
+}
+
 /// The longest slice that is sorted by insertion, without allocating.
 const MAX_INSERTION_SORT: usize = 20;
 

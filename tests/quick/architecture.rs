@@ -186,7 +186,7 @@ fn only_one_function_derives_verdicts() {
 #[test]
 fn only_the_reader_of_format_1_parses_a_reason() {
     const TEXT: &str = "src/scenario/failure/format1.rs";
-    let folders = ["src", "cli/src", "async/src", "crates/summary/src", "examples/exercises/src"];
+    let folders = ["src", "cli/src", "async/src", "examples/exercises/src"];
     let mut all = Vec::from_iter(folders.into_iter().flat_map(sources));
 
     // Each of its fixed words is a constant, and no other file looks for one.
@@ -310,7 +310,7 @@ fn only_one_file_measures_and_wraps_text() {
         with_words(&sources("src"), &["textwrap", "unicode_width"]),
         ["src/util/columns.rs"]
     );
-    for folder in ["src/explain", "cli/src/print", "crates/summary/src"] {
+    for folder in ["src/explain", "cli/src/print", "src/catalog/overview"] {
         assert_eq!(with_parts(&sources(folder), &[".chars().count()"]), [""; 0], "use `columns`");
     }
 }
@@ -337,7 +337,6 @@ fn dependencies_point_one_way() {
         ("crates/drive/Cargo.toml", 2),
         ("crates/hosts/Cargo.toml", 2),
         ("crates/page/Cargo.toml", 2),
-        ("crates/summary/Cargo.toml", 2),
         ("crates/process/Cargo.toml", 2),
         ("crates/cluster/Cargo.toml", 2),
         ("crates/maelstrom/Cargo.toml", 2),

@@ -90,7 +90,10 @@ fn spilling_checkpoints_and_workers_do_not_change_the_report() {
     let states = explore(limits.clone()).states;
     assert_same_in_every_mode("raft", states, &limits, &|limits, observer| {
         let report = explore_with(limits, observer);
-        format!("{:?}", ExploreReport { searched: SearchStats::default(), ..report })
+        format!(
+            "{:?}",
+            ExploreReport { searched: SearchStats::default(), facts: Default::default(), ..report }
+        )
     });
 }
 

@@ -8,7 +8,6 @@ use splitbrain::catalog::{AnyModel, Engine, Request};
 use splitbrain::internal::write_whole;
 use splitbrain::report::{Facts, FailureReport, SimulateReport};
 use splitbrain::simulate::{Campaign, ClampedClock, PacedRuns, Plans, RunId, Until};
-use splitbrain_summary::RunCounts;
 
 use super::simulate::{is_simulated, scenario_label};
 use super::undecided::save_undecided;
@@ -16,6 +15,7 @@ use super::{CheckOutput, explore, file_name, warnings};
 use crate::arguments::{SaveFlags, SimulationFlags};
 use crate::parameters::format_value;
 use crate::print::command::Command;
+use crate::print::counts::RunCounts;
 use crate::print::simulate::Context;
 use crate::print::{self, Page, metrics, report};
 use crate::programs::plan_path;

@@ -7,10 +7,9 @@ use std::collections::BTreeMap;
 
 use splitbrain::catalog::{AnyModel, Request};
 use splitbrain::internal::check::print::print_note;
-use splitbrain::internal::check::{CheckRequest, ModelCheck, ModelReport};
+use splitbrain::internal::check::{CheckRequest, ModelCheck, ModelReport, Overview, Summary};
 use splitbrain::internal::memory::cores;
 use splitbrain::report::Facts;
-use splitbrain_summary::{Overview, Summary};
 
 use super::campaign_report::{self, CampaignRequest};
 use super::warnings::ignored_parameters;

@@ -309,7 +309,7 @@ pub(super) fn save_and_format(
 /// Rewords what a search left out. The library's advice names functions, and this names flags.
 pub(super) fn with_remedy(mut report: ExploreReport, remedy: &str, json: bool) -> ExploreReport {
     let Verdict::Inconclusive { why, .. } = &mut report.verdict else { return report };
-    let facts = &report.searched.facts;
+    let facts = &report.facts;
     let describe = |omission: &Omission| match (omission, &facts.stop) {
         (Omission::Stopped(_), Some(stop)) => stop.to_string(),
         _ => omission.to_string(),
@@ -323,7 +323,7 @@ pub(super) fn with_remedy(mut report: ExploreReport, remedy: &str, json: bool) -
     advice.extend(facts.growth_hint.iter().map(|hint| format!("; {hint}")));
 
     *why = Vec::from_iter(facts.omitted.iter().map(describe)).join("; ") + &advice;
-    report.searched.facts.set_remedy(advice);
+    report.facts.set_remedy(advice);
     report
 }
 

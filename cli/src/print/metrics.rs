@@ -3,9 +3,9 @@
 use splitbrain::report::{FailureReport, SimulateReport};
 use splitbrain::simulate::RunId;
 use splitbrain::simulate::{Requests, Slice};
-use splitbrain_summary::RunCounts;
 
 use super::command::Opener;
+use super::counts::RunCounts;
 use super::{Page, count};
 
 /// Prints the measurements. Without `details`, only the requests are counted.

@@ -4,6 +4,7 @@ pub(crate) mod bugs;
 pub(crate) mod catalog;
 pub(crate) mod command;
 pub(crate) mod counterexample;
+pub(crate) mod counts;
 pub(crate) mod coverage;
 pub(crate) mod explore;
 #[cfg(feature = "histories")]
@@ -21,10 +22,11 @@ mod timeline;
 
 use splitbrain::catalog::{AnyModel, Engine};
 use splitbrain::explain::RenderedTrace;
-pub(crate) use splitbrain::internal::check::print::Printer;
+pub(crate) use splitbrain::internal::check::print::{INDENT, LABEL_WIDTH, Printer, WIDTH};
+pub use splitbrain::internal::check::print::{Page, Tone};
+pub use splitbrain::internal::count;
+pub(crate) use splitbrain::internal::quantity;
 use splitbrain::report::SystemReport;
-pub(crate) use splitbrain_summary::{INDENT, LABEL_WIDTH, WIDTH, quantity};
-pub use splitbrain_summary::{Page, Tone, count};
 
 use crate::parameters::{explain_setting, format_setting};
 

@@ -5,9 +5,9 @@ use splitbrain::catalog::Engine;
 use splitbrain::counterexample::FoundBy;
 use splitbrain::report::{Facts, FailureReport, SimulateReport, SystemReport};
 use splitbrain::simulate::{RunId, TailRuns};
-use splitbrain_summary::{RunCounts, fault_kinds};
 
 use super::command::Command;
+use super::counts::{RunCounts, fault_kinds};
 use super::metrics::metrics;
 use super::{Page, Printer, Style, count, counterexample, quantity, system};
 

@@ -108,7 +108,7 @@ fn every_published_package_has_a_self_contained_readme() {
         }
         pages += 1;
     }
-    assert_eq!(pages, 17);
+    assert_eq!(pages, 16);
 }
 
 /// Collects the Markdown and Rust files. The adapters and the programs are separate workspaces.

@@ -5,9 +5,8 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use splitbrain::engine::{Interrupt, Observer, Progress};
-use splitbrain::internal::escape_controls;
+use splitbrain::internal::{escape_controls, quantity};
 use splitbrain::{Evidence, Omission, Protocol, Span, Violation};
-use splitbrain_summary::quantity;
 
 use crate::case::{Case, Workload};
 use crate::check::{Property, exposure};

@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use serde::Serialize;
+use splitbrain::internal::check::print::{Page, Tone};
+use splitbrain::internal::{count, quantity};
 use splitbrain::{Span, Verdict};
-use splitbrain_summary::{Page, Tone, count, quantity};
 
 use crate::statistics::{Quantiles, Statistics};
 use crate::store::{self, Files};

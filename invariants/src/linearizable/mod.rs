@@ -246,6 +246,19 @@ pub struct Linearizable<S: Specification, C = u32> {
     log: Log<S, C>,
 }
 
+thread_local! {
+    static COMPLETED: std::cell::Cell<u64> = const { std::cell::Cell::new(0) };
+}
+
+/// Returns the number of operations that any [`Linearizable`] has completed on this thread.
+///
+/// A monitor may hold any number of them, in fields that no checker can reach. This shows whether one
+/// observation has given it anything to check.
+#[doc(hidden)]
+pub fn completed_operations() -> u64 {
+    COMPLETED.get()
+}
+
 impl<S: Specification, C: Debug> Debug for Linearizable<S, C> {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let Linearizable { possible, since, log: _ } = self;
@@ -320,6 +333,7 @@ impl<S: Specification, C: Value> Linearizable<S, C> {
         if !self.waits(&client) {
             return Ok(());
         }
+        COMPLETED.set(COMPLETED.get().wrapping_add(1));
         let Some(step) = current_step() else { return self.place(client, output) };
         self.record(step, &client, Call::Respond(output.clone()));
         self.place(client, output).inspect_err(|_| self.report_conflict())

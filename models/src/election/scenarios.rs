@@ -336,8 +336,11 @@ fn scripts(request: &ScenarioRequest<'_>, algorithm: Algorithm) -> Vec<Vec<(To, 
     let is_anonymous = matches!(algorithm, Algorithm::Randomized { .. });
     let detects = !is_anonymous && (simulated || request.get("crashes") > 0);
     let nodes = (0..request.get("nodes") as u8).map(NodeId).filter(|_| detects);
+    // A bully reports only its leader, and one that has never been down follows no lower node.
+    let only_higher = algorithm == Algorithm::Bully && !simulated && request.get("restarts") == 0;
     for observer in nodes {
-        for suspect in crashable(request).into_iter().filter(|suspect| *suspect != observer) {
+        let is_reported = |it: &NodeId| if only_higher { *it > observer } else { *it != observer };
+        for suspect in crashable(request).into_iter().filter(is_reported) {
             scripts.push(times("reports", observer, Input::Report(Suspect(suspect))));
         }
     }

@@ -16,17 +16,18 @@ type View = (NodeId, NodeId);
 
 /// Returns all invariants. Accuracy is checked only under the timing assumption.
 pub fn all(assumes_timing: bool) -> Vec<Invariant<Swim>> {
-    with_convergence(assumes_timing, views_converge(60.s()))
+    of_news().into_iter().chain(of_views(assumes_timing, views_converge(60.s()))).collect()
 }
 
-/// Like `all`, with `views` as the convergence invariant.
-pub(super) fn with_convergence(
-    assumes_timing: bool,
-    views: Invariant<Swim>,
-) -> Vec<Invariant<Swim>> {
+/// Returns the invariants on how records change. A group without news does not exercise them.
+pub(super) fn of_news() -> [Invariant<Swim>; 2] {
+    [death_undone_by_next(), records_monotonic()]
+}
+
+/// Returns the other invariants, with `convergence` as that of convergence.
+pub(super) fn of_views(assumes_timing: bool, convergence: Invariant<Swim>) -> Vec<Invariant<Swim>> {
     let accuracy = assumes_timing.then(no_false_death);
-    let always = [death_undone_by_next(), records_monotonic(), own_incarnation(), views];
-    always.into_iter().chain(accuracy).collect()
+    [own_incarnation(), convergence].into_iter().chain(accuracy).collect()
 }
 
 /// A dead member is revived only by a higher incarnation.

@@ -209,7 +209,8 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Swim>, String> {
         || request.crashed_nodes_restart()
         || request.get("crashes") + outside.max(1) < nodes;
     Ok(scenario
-        .with_invariants(invariants::with_convergence(assumes_timing, convergence))
+        .with_invariants(invariants::of_news().into_iter().filter(|_| !relays_suffice))
+        .with_invariants(invariants::of_views(assumes_timing, convergence))
         .invariant_if(Setup::new(request).membership, invariants::membership_survives())
         .assuming(
             request.get("cut") == 0 || relays_suffice,

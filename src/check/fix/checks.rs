@@ -164,8 +164,10 @@ impl<'a> CaseCheck<'a> {
         if request.threads == 0 {
             request.threads = observer.threads();
         }
+        // Only the file's property is checked, and a correct fix may leave it without a subject.
+        request.is_variant = true;
 
-        let mut report = Confirmed::from(crate::check::run(
+        let mut report = Confirmed::from(crate::check::run_unchecked(
             &self.scenario,
             self.fix.timer_type,
             &request,

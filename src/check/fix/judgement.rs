@@ -11,14 +11,15 @@ use crate::protocol::Protocol;
 use crate::report::ProofAdvice;
 use crate::report::limitations::drift_note;
 use crate::scenario::facts::Note;
+use crate::scenario::missed::Missed;
 use crate::scenario::verdict::{Evidence, Omission};
 use crate::scenario::{Invariant, Violation};
 use crate::shrink::FixStatus;
 use crate::shrink::fix_status::contains;
 use crate::system::Replay;
-use crate::system::untested::key_caveats;
+use crate::system::caveats::key_caveats;
 use crate::system::untyped::AnyScenario;
-use crate::util::words::pluralize;
+use crate::util::words::{pluralize, to_strings};
 
 /// What is covered if no check has ended.
 const REPLAYED: &str = "only the recorded run was checked";
@@ -178,12 +179,11 @@ impl Judgement {
         }
 
         self.runs += report.sampled.runs;
-        if let Some(omission) = gaps.omitted.first() {
+        if let Some(omission) = report.cut_off_work() {
             self.omit(omission.clone());
         } else if !report.has_no_violation() {
-            let unreached = [&gaps.unreachable, &gaps.missed_goals, &evidence.unreached];
-            match unreached.into_iter().find(|goals| !goals.is_empty()) {
-                Some(goals) => self.evidence.unreached.clone_from(goals),
+            match [&gaps.unreachable, &gaps.unreached].into_iter().find(|all| !all.is_empty()) {
+                Some(missed) => self.evidence.unreached = to_strings(missed),
                 None => self.refuse(gaps.uncovered.join("; ")),
             }
         } else if report.is_proved {
@@ -202,6 +202,7 @@ impl Judgement {
             };
             let notes = facts.notes.iter().filter(qualifies);
             self.remarks.extend(notes.map(Note::to_string));
+            self.remarks.extend(facts.summary.unexercised.iter().map(Missed::to_warning));
         }
     }
 

@@ -92,7 +92,7 @@ impl Case {
         let settings =
             |it: &AnyScenario| (it.nodes, it.links, it.repeats(), it.lost_only_when_down);
         let bounds = |it: &AnyScenario| {
-            (it.constraints.len(), it.prefix.is_some(), it.may_crash.clone(), it.named_down())
+            (it.has_constraint(), it.prefix.is_some(), it.may_crash.clone(), it.named_down())
         };
         let faults = |file: &Counterexample| (file.needs(), file.failure(ours).cuts());
 
@@ -158,9 +158,10 @@ fn around_trace(
     }
 
     let prefix = own.prefix.clone().filter(|(_, steps)| trace.starts_with(steps));
-    let mut around = AnyScenario { step_rules: StepRules::All, ..bounded_by(&own, trace) };
+    let mut around = bounded_by(&own, trace);
+    around.variant.step_rules = StepRules::All;
     if !is_within {
-        around.constraints.clear();
+        around.variant.ignores_constraints = true;
     }
     // The scripts are the inputs of the trace, including the repeated ones.
     around.simulation.repeats = Some(false);
@@ -170,7 +171,7 @@ fn around_trace(
 /// Returns the scenario without its depth limit, its constraints and another prefix, if it has any.
 #[inline]
 fn unbounded(checked: &AnyScenario, file: &Counterexample) -> Option<AnyScenario> {
-    let mut unbounded = AnyScenario { depth: None, constraints: Vec::new(), ..checked.clone() };
+    let mut unbounded = AnyScenario { depth: None, ..checked.ignoring_constraints() };
     let other_prefix = unbounded.prefix.take_if(|(_, steps)| !file.steps.starts_with(steps));
     (checked.depth.is_some() || checked.has_constraint() || other_prefix.is_some())
         .then_some(unbounded)

@@ -56,7 +56,7 @@ impl KeptFile {
         file.allow_its_crashes(&mut own);
 
         let is_excluded = file.meets_new_rules(&own);
-        own.step_rules = if is_excluded { StepRules::None } else { StepRules::OnStates };
+        own.variant.step_rules = if is_excluded { StepRules::None } else { StepRules::OnStates };
 
         let facts = file.failure(&own);
         let own = facts.for_replay(&own).into_owned();
@@ -112,7 +112,7 @@ pub(super) fn judge(
 
     match (divergence, &file.run) {
         (Some(divergence), _) => follow(fix, file, own, &divergence, &mut judgement, observer),
-        (None, Some(_)) if own.step_rules == StepRules::None => {
+        (None, Some(_)) if own.variant.step_rules == StepRules::None => {
             let why = "the scenario has a new input guard or timing assumption, which may only exclude \
                        the stalled run; if you have dropped that case, remove the file";
             judgement.refuse(why.to_string());
@@ -203,7 +203,7 @@ fn follow(
     // A refactoring may only have renumbered the messages.
     let mut near = bounded_by(own, &file.steps);
     if !seems_within_constraint(&own.clone().configured(&file.protocol), &file.steps) {
-        near.constraints.clear();
+        near.variant.ignores_constraints = true;
     }
     let walks = fix.recheck.runs_near_trace();
     let walk = || walk_near(&near, &file.steps, &file.invariant, walks);

@@ -1,27 +1,26 @@
 //! Words a result, for tests, commands and `check-raft`.
 //!
-//! A pass has a row for each property (`claims`), then its `bounds`, the notes on what never happened
+//! A pass has a row for each property (`rows`), then its `bounds`, the notes on what never happened
 //! and its assumptions. Any other result begins with its cause. Callers add the rows that name their
 //! own files and settings. `page` lays the rows out.
 
 mod bounds;
-mod claims;
 mod page;
+mod rows;
 
 pub use bounds::{BriefBound, abbreviate_bounds, describe_bounds};
 pub use page::{INDENT, LABEL_WIDTH, Page, Tone, WIDTH};
 
 use crate::check::Engine;
+use crate::check::warnings::Warning;
 use crate::report::SystemReport;
 use crate::scenario::bounds::Assumption;
 use crate::scenario::facts::{Facts, FurthestRun, Note};
-use crate::scenario::summary::{Claim, Searched, Summary};
+use crate::scenario::rows::{Method, Row, Status, Withheld};
+use crate::scenario::summary::Summary;
 use crate::scenario::verdict::{Omission, Verdict};
-use crate::util::columns::width;
+use crate::util::lists::without_repeats;
 use crate::util::words::quantity;
-
-/// The width of a cause, which fits in two lines of a row.
-const CAUSE_WIDTH: usize = 150;
 
 /// Prints the parts of one result.
 #[derive(Clone, Copy)]
@@ -59,17 +58,22 @@ impl<'a> Printer<'a> {
     /// Returns whether even a test that passes must show the result, because it claims less than
     /// the test has asked for.
     pub(crate) fn has_reservations(&self) -> bool {
-        let is_qualified = |claim: &Claim| claim.is_safety_only || claim.has_cut_behaviours;
+        let is_qualified = |row: &Row| row.withheld.contains(&Withheld::CutBehaviours);
+        let is_safety_only = |row: &Row| {
+            let mut same = self.facts.rows.iter().filter(|other| other.property == row.property);
+            same.all(|row| row.withheld.contains(&Withheld::Fairness))
+        };
         !self.verdict.holds()
-            || self.facts.summary.claims.iter().any(is_qualified)
+            || self.facts.rows.iter().any(|row| is_qualified(row) || is_safety_only(row))
             || self.all_notes().into_iter().any(Note::weakens_pass)
     }
 
     /// Names the result in a few words.
     pub(crate) fn result(&self) -> &'static str {
-        let is_searched = |claim: &Claim| claim.searched != Searched::Nothing;
+        let is_searched =
+            |row: &Row| row.method == Method::Search && row.status != Status::NotChecked;
         match self.verdict {
-            Verdict::Holds { .. } if self.facts.summary.claims.iter().any(is_searched) => "holds",
+            Verdict::Holds { .. } if self.facts.rows.iter().any(is_searched) => "holds",
             Verdict::Holds { .. } => "holds in the simulated runs",
             _ if self.is_pass => "no violation found, but no complete proof",
             Verdict::Violated { .. } => "violated",
@@ -80,49 +84,75 @@ impl<'a> Printer<'a> {
 
     /// Returns the reasons for a result that is no pass, beginning with its cause.
     fn all_reasons(&self) -> Vec<String> {
-        let Summary { cause, omitted, remedy, .. } = &self.facts.summary;
+        let Summary { cause, remedy, .. } = &self.facts.summary;
         if let Verdict::Violated { invariant, reason } = self.verdict {
             return vec![format!("{invariant}: {reason}")];
         }
 
-        // The advice in an omission names functions, and the remedy of a command replaces it.
+        // The advice in an omission has a row of its own, or the remedy of a command replaces it.
+        let has_advice = remedy.is_some() || self.facts.growth_advice.is_some();
         let describe = |omission: &Omission| match (omission, &self.facts.stop) {
-            (Omission::Stopped(_), Some(stop)) if remedy.is_some() => stop.to_string(),
+            (Omission::Stopped(_), Some(stop)) if has_advice => stop.to_string(),
             _ => omission.to_string(),
         };
-        let mut reasons = Vec::from_iter(cause.iter().cloned().chain(omitted.iter().map(describe)));
+        let mut reasons =
+            without_repeats(cause.iter().cloned().chain(self.omitted().map(describe)));
         if let (Some(last), Some(remedy)) = (reasons.last_mut(), remedy) {
             last.push_str(remedy);
         }
         reasons
     }
 
-    /// Returns the cause, which is meant for two lines, and the advice that does not fit there.
-    pub(crate) fn cause(&self) -> (String, String) {
-        let first = self.all_reasons().into_iter().next().unwrap_or_default();
-        if self.is_violated() {
-            return (first, String::new());
-        }
-        let (cause, advice) = split_after_clauses(&first);
-        (cause.to_string(), advice.to_string())
+    /// Returns the omissions that the cause does not explain. An unconfirmed violation comes first.
+    fn omitted(&self) -> impl Iterator<Item = &'a Omission> {
+        let Facts { omitted, summary, .. } = self.facts;
+        let is_refusal = |omission: &&Omission| matches!(omission, Omission::Unconfirmed { .. });
+        let is_other = move |omission: &&Omission| match omission {
+            _ if omission.is_only_proof() && summary.is_ruled_out => false,
+            Omission::OutOfBudget => !summary.explains_missing_proof,
+            _ => !is_refusal(omission),
+        };
+        omitted.iter().filter(is_refusal).chain(omitted.iter().filter(is_other))
+    }
+
+    /// Returns the first reason for a result that is no pass.
+    pub(crate) fn cause(&self) -> String {
+        self.all_reasons().into_iter().next().unwrap_or_default()
     }
 
     /// Prints the advice on the cause, and the other reasons.
     pub(crate) fn after_cause(&self, page: &mut Page) {
-        page.row("help", &self.cause().1);
+        let Facts { summary, growth_advice, .. } = self.facts;
         if !self.is_violated() {
-            self.facts.summary.help.iter().for_each(|help| page.row("help", help));
+            if summary.remedy.is_none() {
+                page.row("help", growth_advice.as_deref().unwrap_or_default());
+            }
+            summary.help.iter().for_each(|help| page.row("help", help));
         }
         self.all_reasons().iter().skip(1).for_each(|reason| page.row("also", reason));
     }
 
-    /// Returns the properties that a search has only sampled, although it holds.
-    pub fn sampled_by_search(&self) -> Vec<&'static str> {
-        let claims = self.facts.summary.claims.iter();
-        claims
-            .filter(|claim| claim.searched == Searched::OneSchedule)
-            .map(|claim| claim.name)
-            .collect()
+    /// Returns what the rows of a pass say beyond a proof, for a report that leaves them out.
+    pub fn remarks_on_rows(&self) -> Vec<String> {
+        let mut remarks = Vec::new();
+        let labels =
+            [(Status::OneSchedule, "only sampled"), (Status::NotExercised, "not exercised")];
+        for (status, label) in labels {
+            let rows = self.facts.rows.iter().filter(|row| row.status == status);
+            let names = without_repeats(rows.map(|row| format!("`{}`", row.property)));
+            match names.as_slice() {
+                [] => {}
+                [name] => remarks.push(format!("{name} is {label}")),
+                names => remarks.push(format!("{} are {label}", names.join(", "))),
+            }
+        }
+
+        // The line of a scenario already counts the inputs of its search.
+        let withheld = self.facts.rows.iter().flat_map(|row| &row.withheld);
+        let stand_ins = withheld.filter(|it| **it != Withheld::GeneratedRequests);
+        let names = stand_ins.filter_map(rows::name_stand_in);
+        remarks.extend(names.map(|name| format!("the search has {name}")));
+        without_repeats(remarks)
     }
 
     /// Prints the headline of a model's scenario.
@@ -150,14 +180,14 @@ impl<'a> Printer<'a> {
 
     /// Prints the cause as a row, and then the other reasons.
     pub fn reasons(&self, page: &mut Page) {
-        page.row(if self.is_violated() { "violated" } else { "why" }, &self.cause().0);
+        page.row(if self.is_violated() { "violated" } else { "why" }, &self.cause());
         self.after_cause(page);
     }
 
     /// Prints a row for each property, unless the result is too far from a pass to claim anything.
     pub fn properties(&self, page: &mut Page) {
         if self.is_pass || self.lacks_only_proof() {
-            claims::print(page, &self.facts.summary.claims);
+            rows::print(page, self.facts);
         }
     }
 
@@ -229,6 +259,13 @@ impl<'a> Printer<'a> {
             }
         }
 
+        if let Some(warning) = Warning::unexercised(&self.facts.summary.unexercised)
+            && !self.is_violated()
+        {
+            page.row("warning", &format!("[{}] {}", warning.kind(), warning.message()));
+            page.row("", warning.advice());
+        }
+
         // The row of a refinement says whether it holds for safety only.
         for note in self.visible_notes().into_iter().filter(|it| !matches!(it, Note::SafetyOnly(_)))
         {
@@ -260,27 +297,7 @@ impl<'a> Printer<'a> {
         let Facts { notes, caveats, summary, .. } = self.facts;
         let assumed = if self.is_violated() { &[][..] } else { &summary.caveats };
 
-        let mut all = Vec::new();
-        for note in assumed.iter().chain(notes).chain(caveats) {
-            if !all.contains(&note) {
-                all.push(note);
-            }
-        }
-        all
-    }
-}
-
-/// Splits a long text after the last clause that fits in two lines, or else after its first.
-fn split_after_clauses(text: &str) -> (&str, &str) {
-    if width(text) <= CAUSE_WIDTH {
-        return (text, "");
-    }
-    let ends = [text.match_indices("; "), text.match_indices(". ")].into_iter().flatten();
-    let (fitting, later): (Vec<usize>, Vec<usize>) =
-        ends.map(|(end, _)| end).partition(|end| width(&text[..*end]) <= CAUSE_WIDTH);
-    match fitting.into_iter().max().or(later.into_iter().min()) {
-        Some(end) => (&text[..end], &text[end + 2..]),
-        None => (text, ""),
+        without_repeats(assumed.iter().chain(notes).chain(caveats))
     }
 }
 

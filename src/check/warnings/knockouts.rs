@@ -3,7 +3,8 @@
 //! If no property notices, either the protocol does not need that part, or the scenario is too weak.
 //! A goal is no property: it says that something can happen, and not that it must.
 
-use crate::check::report::{EngineReport, Finding};
+use crate::check::gaps::Gaps;
+use crate::check::report::EngineReport;
 use crate::check::turn::{Ending, Turn};
 use crate::check::warnings::short::{Runner, ShortCheck};
 use crate::check::warnings::survey::Survey;
@@ -12,6 +13,7 @@ use crate::check::warnings::{Warning, WarningKind};
 use crate::protocol::NodeId;
 use crate::protocol::node::Knockout;
 use crate::scenario::facts::{name_timers, quote_all};
+use crate::scenario::missed::Missed;
 use crate::scenario::verdict::Verdict;
 use crate::simulate::campaign::{Extras, simulate};
 use crate::simulate::{Campaign, Sampler};
@@ -150,7 +152,9 @@ fn check_knockout(
 
     let report = check.check(&scenario, request.clone())?;
     let goals = scenario.goals.iter().map(|goal| goal.name);
-    let missed_goals = Vec::from_iter(goals.filter(|goal| unreached(&report).any(|it| it == goal)));
+    let missed_goals = Vec::from_iter(
+        goals.filter(|goal| unreached(&report).any(|miss| *miss == Missed::Goal(goal))),
+    );
     match judge(&report, Vec::new()) {
         // A check that misses a goal does not pass, whatever it shows of the properties.
         Outcome::Undecided(_) if !missed_goals.is_empty() => {
@@ -162,33 +166,30 @@ fn check_knockout(
 }
 
 /// Returns the goals that a check has not reached, and anything else that it has left untested.
-fn unreached(report: &EngineReport) -> impl Iterator<Item = &String> {
-    let missing = match report.verdict() {
-        Some(Verdict::Vacuous { missing }) => &missing[..],
-        _ => &[],
-    };
-    missing.iter().chain(&report.gaps.unreachable).chain(&report.gaps.missed_goals)
+fn unreached(report: &EngineReport) -> impl Iterator<Item = &Missed> {
+    report.finding.gaps().into_iter().flat_map(Gaps::missed)
 }
 
 fn judge(report: &EngineReport, missed_goals: Vec<&'static str>) -> Outcome {
     if let Some(Verdict::Violated { invariant, .. }) = report.verdict() {
-        return Outcome::Violates(invariant.clone());
+        return Outcome::Violates(invariant);
     }
-    if report.holds() || report.lacks_only_proof() {
+    if report.holds() || report.finding.lacks_only_proof() {
         let has_known = report.known.iter().any(|known| known.first.is_some());
         return Outcome::Survives(Survival {
             is_proved: report.holds() && !has_known,
             missed_goals,
         });
     }
-    if let Finding::Explored(explored) = &report.finding
-        && let Some(run) = explored.searched.facts.undecided_runs.first()
+    if let Some(run) =
+        report.finding.searched_facts().and_then(|facts| facts.undecided_runs.first())
     {
         return Outcome::Hangs(run.invariant, run.cause.clone());
     }
 
-    let omitted = report.gaps.omitted.iter().map(ToString::to_string);
+    let omitted = report.finding.cut_off_work().map(ToString::to_string);
     let untested = unreached(report).map(|what| format!("its check never reached {what}"));
-    let mut reasons = omitted.chain(untested).chain(report.gaps.uncovered.iter().cloned());
+    let uncovered = report.finding.gaps().into_iter().flat_map(|gaps| gaps.uncovered.clone());
+    let mut reasons = omitted.chain(untested).chain(uncovered);
     Outcome::Undecided(reasons.next().unwrap_or_else(|| "its check did not finish".to_string()))
 }

@@ -6,10 +6,12 @@
 //! - `outside` checks variants of the scenario, and `knockouts` variants of the protocol. Both run
 //!   `short` checks, and choose them with the random walks of `survey`.
 //! - `stays_down` has the short checks in which one node never restarts.
+//! - `scripts` sends the scripts that a simulation has left out. It gives no warning, only violations.
 
 mod free;
 mod knockouts;
 mod outside;
+mod scripts;
 mod short;
 mod stays_down;
 mod survey;
@@ -17,12 +19,13 @@ mod warning;
 
 use std::sync::Arc;
 
-use crate::check::report::{EngineReport, Finding};
+use crate::check::report::EngineReport;
 use crate::check::{CheckRequest, Engine};
 use crate::counterexample::Counterexample;
 use crate::observer::Observer;
 use crate::report::{CounterexampleReport, SystemReport};
 use crate::scenario::facts::Note;
+use crate::scenario::missed::Missed;
 use crate::simulate::{Campaign, Plans};
 use crate::system::untyped::{AnyScenario, TimerUse};
 
@@ -72,7 +75,14 @@ impl Warnings {
         Some((SystemReport::of(scenario), CounterexampleReport::new(scenario, file, observer)))
     }
 
-    /// Runs the short check of a simulation that holds: that for repeated inputs.
+    /// Adds the warning of what a pass has not exercised, unless `request` allows that.
+    pub(crate) fn add_unexercised(&mut self, missed: &[Missed], request: &WarningRequest) {
+        if self.violation.is_none() && !request.allowed.contains(&WarningKind::Unexercised) {
+            self.found.extend(Warning::unexercised(missed));
+        }
+    }
+
+    /// Runs the short checks of a simulation that holds: those of its scripts.
     pub(crate) fn of_simulation(
         scenario: &AnyScenario,
         campaign: &Campaign,
@@ -97,6 +107,7 @@ impl Warnings {
             drifting: Vec::new(),
         };
         let mut runner = Runner::new(&pass, "", &request, observer);
+        scripts::send(&mut runner);
         outside::repeat_inputs(&mut runner);
         runner.finish()
     }
@@ -119,10 +130,7 @@ pub(crate) struct Pass {
 impl EngineReport {
     /// Returns what the warnings of this report need, in case that it passes.
     pub(crate) fn pass(&self) -> Pass {
-        let notes = match &self.finding {
-            Finding::Explored(explored) => &explored.searched.facts.notes[..],
-            Finding::Simulated(..) | Finding::Unfinished(_) => &[],
-        };
+        let notes = self.finding.searched_facts().map_or(&[][..], |facts| &facts.notes);
         let relies_on_delays = |note: &Note| match note {
             Note::ReliesOnDelays(name) => Some(*name),
             _ => None,
@@ -153,6 +161,7 @@ impl Pass {
     ) -> Warnings {
         let mut runner = Runner::new(self, timer_type, request, observer);
         free::warn(&mut runner);
+        scripts::send(&mut runner);
 
         // The steps of services and programs cost too much, and a transition system has no nodes.
         if self.scenario.has_model_timers() && request.warnings.short_checks {

@@ -137,7 +137,7 @@ impl<'a> Runner<'a> {
         kind: WarningKind,
         work: impl FnOnce(&mut ShortCheck<'_>) -> Result<T, String>,
     ) -> Option<T> {
-        if !self.wants(kind) || self.warnings.violation.is_some() {
+        if !self.wants(kind) {
             return None;
         }
         let setting = match self.request.engine {
@@ -149,6 +149,20 @@ impl<'a> Runner<'a> {
             "The check has passed, and this is in the short check for the warning `{kind}`; \
              {setting} turns that off."
         );
+        self.run(&format!("the short check for `{kind}`"), context, work)
+    }
+
+    /// Does the `work` of the short check with this `name`, unless another has found a violation. The
+    /// report of a handler that hangs ends in `context`.
+    pub(super) fn run<T>(
+        &mut self,
+        name: &str,
+        context: String,
+        work: impl FnOnce(&mut ShortCheck<'_>) -> Result<T, String>,
+    ) -> Option<T> {
+        if self.warnings.violation.is_some() {
+            return None;
+        }
         let Runner { pass, request, timer_type, .. } = *self;
         let observer = InShortCheck { outer: self.observer, context };
         let mut check =
@@ -161,7 +175,7 @@ impl<'a> Runner<'a> {
         };
         let limit = self.observer.reached_limit().map(|(_, reason)| reason);
         if let Some(reason) = result.as_ref().err().or(limit.as_ref()) {
-            let sentence = format!("the short check for `{kind}` did not finish: {reason}");
+            let sentence = format!("{name} did not finish: {reason}");
             if !self.warnings.unfinished.contains(&sentence) {
                 self.warnings.unfinished.push(sentence);
             }
@@ -209,6 +223,7 @@ impl ShortCheck<'_> {
             simulates,
             seed,
             repeats,
+            is_variant: true,
             improves_advice: false,
             finishes_searches: false,
             ..CheckRequest::default()
@@ -260,21 +275,30 @@ impl ShortCheck<'_> {
         given: Given<'_>,
         share: Share,
     ) -> Result<Outcome, String> {
-        let Some(EngineReport { scenario, finding: Finding::Explored(mut explored), .. }) =
-            self.explore(given.scenario, share)?
-        else {
+        let Some(report) = self.explore(given.scenario, share)? else {
             return Ok(Outcome::Unknown);
         };
+        let holds = report.holds();
+        let is_undecided =
+            report.finding.searched_facts().is_some_and(|facts| !facts.undecided_runs.is_empty());
 
-        // An undecided run is not shown, and so not worth shrinking.
-        let undecided = std::mem::take(&mut explored.searched.facts.undecided_runs);
-        let given = Given { simulation: self.request.simulation_setting(), ..given };
-        let found = finish_search(&mut explored, &scenario, given, 1, &mut self.shrinking()).pop();
-        Ok(match found {
-            Some(found) => Outcome::Fails(Box::new(found)),
-            None if !undecided.is_empty() => Outcome::Undecided,
-            None if explored.verdict.holds() => Outcome::Passes(scenario.simulated_faults()),
-            None => Outcome::Unknown,
+        let EngineReport { scenario, finding, .. } = report;
+        if let Finding::Explored(mut explored) = finding {
+            // An undecided run is not shown, and so not worth shrinking.
+            explored.facts.undecided_runs.clear();
+            let given = Given { simulation: self.request.simulation_setting(), ..given };
+            let found = finish_search(&mut explored, &scenario, given, 1, &mut self.shrinking());
+            if let Some(found) = found.into_iter().next() {
+                return Ok(Outcome::Fails(Box::new(found)));
+            }
+        }
+
+        Ok(if is_undecided {
+            Outcome::Undecided
+        } else if holds {
+            Outcome::Passes(scenario.simulated_faults())
+        } else {
+            Outcome::Unknown
         })
     }
 

@@ -10,10 +10,12 @@ use crate::counterexample::finish::Finished;
 use crate::explain::CompactDiagram;
 use crate::protocol::NodeId;
 use crate::scenario::Violation;
+use crate::scenario::missed::Missed;
 use crate::system::untyped::AnyScenario;
 use crate::util::errors::ParseError;
-use crate::util::lists::distinct;
+use crate::util::lists::{distinct, without_repeats};
 use crate::util::names::choose_among;
+use crate::util::words::to_strings;
 
 /// The kind of a [`Warning`]. Each has a [name](WarningKind::name), by which it can be
 /// [allowed](crate::testing::CheckOptions::allow).
@@ -44,9 +46,12 @@ pub enum WarningKind {
     /// `stays-down`: a liveness property is violated if a node never restarts, and the scenario does not
     /// say which nodes [may stay down](crate::Scenario::may_stay_down).
     StaysDown,
+    /// `unexercised`: the scenario declares a property, an input or a fault that the check has never
+    /// exercised; see [`Missed`].
+    Unexercised,
 }
 
-const NAMES: [(WarningKind, &str); 10] = [
+const NAMES: [(WarningKind, &str); 11] = [
     (WarningKind::NoProgress, "no-progress"),
     (WarningKind::UnsetTimer, "unset-timer"),
     (WarningKind::Duplicates, "duplicates"),
@@ -57,6 +62,7 @@ const NAMES: [(WarningKind, &str); 10] = [
     (WarningKind::UnneededState, "unneeded-state"),
     (WarningKind::Drift, "drift"),
     (WarningKind::StaysDown, "stays-down"),
+    (WarningKind::Unexercised, "unexercised"),
 ];
 
 impl WarningKind {
@@ -108,6 +114,16 @@ impl Warning {
     pub(super) fn new(kind: WarningKind, message: String, advice: impl Into<String>) -> Warning {
         let (timers, nodes, cases) = Default::default();
         Warning { kind, message, advice: advice.into(), timers, nodes, trace: None, cases }
+    }
+
+    /// Returns the warning of these misses, if there are any.
+    pub(crate) fn unexercised(missed: &[Missed]) -> Option<Warning> {
+        if missed.is_empty() {
+            return None;
+        }
+        let message = format!("the check never reached {}", to_strings(missed).join(", "));
+        let advice = without_repeats(missed.iter().filter_map(Missed::advice)).join("; ");
+        Some(Warning::new(WarningKind::Unexercised, message, advice))
     }
 
     /// Makes it the summary of `cases`, with their nodes and the trace of the first.

@@ -142,7 +142,7 @@ pub fn generate_tests<P: Saved>(
 }
 
 fn check_runnable(scenario: &AnyScenario) -> Result<(), InvalidScenario> {
-    scenario.validate()?;
+    scenario.check_settings()?;
     scenario.refuse_connections("generated tests")?;
     let relaxed = relax(scenario);
     check_start_count(&relaxed).and_then(|()| prefix(&relaxed)).map(drop)

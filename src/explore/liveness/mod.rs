@@ -21,7 +21,7 @@ use crate::explore::transition_search::why_not_used;
 use crate::protocol::node::try_user_code;
 use crate::protocol::{Panic, StateExpander, StoredStates};
 use crate::scenario::ClaimKind;
-use crate::scenario::verdict::{Evidence, Omission};
+use crate::scenario::verdict::Omission;
 use crate::system::behaviour::LabelledTrace;
 use crate::system::untyped::{AnyScenario, AnyStep};
 use crate::system::{ClaimLabels, Labeller};
@@ -237,12 +237,5 @@ impl LivenessFindings {
         let unknown = self.unknown.iter().map(|(name, reason)| Omission::liveness(name, reason));
         let skip = |name| Omission::liveness(name, &why_not_used(scenario, limits));
         unknown.chain(skipped.into_iter().map(skip)).collect()
-    }
-
-    /// Completes the evidence of an exhaustive search.
-    pub(super) fn add_to(&self, evidence: &mut Evidence, scenario: &AnyScenario, limits: &Limits) {
-        evidence.omitted.extend(self.omissions(scenario, limits));
-        evidence.unreached.extend_from_slice(&self.unreached);
-        evidence.covered.extend(self.covered.iter().map(|covered| format!("; {covered}")));
     }
 }

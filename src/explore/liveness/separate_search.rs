@@ -4,6 +4,7 @@ use crate::explore::findings::explore_with;
 use crate::explore::transition_search::{TransitionSearch, is_used, why_not_used};
 use crate::explore::{Exploration, Limits};
 use crate::observer::Observer;
+use crate::scenario::facts::Note;
 use crate::scenario::verdict::Omission;
 use crate::system::untyped::AnyScenario;
 
@@ -36,12 +37,15 @@ pub(crate) fn add_liveness(
             explored.found.push(found);
         }
     }
-    add_missing(&mut explored.untested, second.untested);
-    add_missing(&mut explored.searched.facts.notes, second.searched.facts.notes);
-    add_missing(&mut explored.searched.facts.caveats, second.searched.facts.caveats);
-    explored.searched.facts.undecided_liveness = second.searched.facts.undecided_liveness;
-    explored.searched.facts.stop =
-        second.searched.facts.stop.or(explored.searched.facts.stop.take());
+
+    let facts = &mut explored.facts;
+    let extent = format!("liveness in a search of its own, {}", second.facts.extent);
+    facts.caveats.push(Note::Detail(extent));
+    add_missing(&mut facts.caveats, second.facts.caveats);
+    add_missing(&mut facts.notes, second.facts.notes);
+    add_missing(&mut facts.missed, second.facts.missed);
+    facts.undecided_liveness = second.facts.undecided_liveness;
+    facts.stop = second.facts.stop.or(facts.stop.take());
     explored.exhausted &= second.exhausted;
     explored.amend(|evidence| {
         let second = second.evidence;
@@ -51,7 +55,6 @@ pub(crate) fn add_liveness(
         evidence.omitted.retain(|omission| names.iter().all(|name| *omission != skipped(name)));
         evidence.omitted.extend(second.omitted);
         add_missing(&mut evidence.unreached, second.unreached);
-        evidence.covered += &format!("; liveness in a search of its own, {}", second.covered);
     });
 }
 

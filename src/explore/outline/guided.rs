@@ -1,7 +1,9 @@
 //! The search of an outline: the steps and checks of the reference search, in the order of an
 //! [agenda](super::agenda), and beside them those of [walks](super::walk).
 
-use crate::explain::outline::as_shown;
+use std::collections::BTreeMap;
+
+use crate::explain::outline::{as_shown, count_at_beginning};
 use crate::explore::Limits;
 use crate::explore::findings::{Parent, Search, SearchEnd};
 use crate::explore::outline::agenda::parts_of;
@@ -13,7 +15,8 @@ use crate::explore::reference::{ReferenceSearch, weights};
 use crate::observer::{Observer, Progress};
 use crate::scenario::InvalidScenario;
 use crate::scenario::facts::StopReason;
-use crate::scenario::outline::Waypoint;
+use crate::scenario::outline::{Waypoint, may_begin_with_event};
+use crate::system::Start;
 use crate::system::untyped::{AnyOutbox, AnyProtocol, AnyScenario, AnyStep};
 
 /// The visits after which walks begin. A smaller search ends soon anyway.
@@ -43,6 +46,8 @@ pub(super) struct GuidedSearch<'a> {
     pub(super) store: ReferenceSearch<'a>,
     pub(super) visits: Visits<'a>,
     pub(super) recovery: SampledRecovery,
+    /// By initial state and stage: the choices that get that far, if those that `store` has do not.
+    other_starts: BTreeMap<(usize, usize), Vec<AnyStep>>,
 }
 
 impl<'a> GuidedSearch<'a> {
@@ -56,9 +61,32 @@ impl<'a> GuidedSearch<'a> {
         let store = ReferenceSearch::begin(scenario, limits, prefix)?;
         let mut visits = Visits::new(scenario, waypoints, purpose);
         for index in 0..store.states() {
-            visits.add_start(index, store.state(index));
+            let (state, steps) = (store.state(index), [prefix, &store.trace_to(index)].concat());
+            visits.add_start(index, state, count_at_beginning(scenario, waypoints, &steps, state));
         }
-        Ok(GuidedSearch { limits, prefix, store, visits, recovery: SampledRecovery::default() })
+
+        let (recovery, other_starts) = Default::default();
+        let mut search = GuidedSearch { limits, prefix, store, visits, recovery, other_starts };
+        if prefix.is_empty() && may_begin_with_event(waypoints) {
+            search.add_other_starts();
+        }
+        Ok(search)
+    }
+
+    /// Adds the initial choices that lead to the same state as others, but emit other events.
+    fn add_other_starts(&mut self) {
+        let GuidedSearch { store, visits, other_starts, .. } = self;
+        let Visits { scenario, waypoints, .. } = *visits;
+        let indices =
+            BTreeMap::from_iter((0..store.states()).map(|index| (store.state(index), index)));
+
+        Start::for_each(scenario, &mut |Start { steps, state, .. }| {
+            let Some(&index) = indices.get(&state) else { return };
+            let stage = count_at_beginning(scenario, waypoints, &steps, &state);
+            if visits.add_start(index, &state, stage) {
+                other_starts.insert((index, stage), steps);
+            }
+        });
     }
 
     pub(super) fn run(
@@ -156,7 +184,11 @@ impl<'a> GuidedSearch<'a> {
         let mut path = Vec::from_iter(self.visits.back_from(visit));
         path.reverse();
 
-        let mut steps = [self.prefix, &self.store.trace_to(path[0].state as usize)].concat();
+        let first = path[0].state as usize;
+        let mut steps = match self.other_starts.get(&(first, path[0].stage)) {
+            Some(choices) => choices.clone(),
+            None => [self.prefix, &self.store.trace_to(first)].concat(),
+        };
         let start = steps.len();
         let mut ends = vec![start; path[0].stage];
         for (from, to) in path.iter().zip(&path[1..]) {

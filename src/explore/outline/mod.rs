@@ -24,6 +24,7 @@ use crate::explore::reference::ReferenceSearch;
 use crate::explore::{Exploration, Limits};
 use crate::observer::Observer;
 use crate::scenario::InvalidScenario;
+use crate::scenario::missed::Missed;
 use crate::scenario::outline::FurthestRun;
 use crate::scenario::verdict::Omission;
 use crate::system::untyped::{AnyScenario, AnyStep};
@@ -88,7 +89,6 @@ fn result_of(
     let (mut run, levels) = (search.furthest_run(), search.visits.levels());
     run.shorten(scenario);
     let GuidedSearch { store, recovery, .. } = search;
-    let has_samples = store.findings.has_sampled;
     let is_exhausted = matches!(ended, SearchEnd::Exhausted);
     let recovered = if is_exhausted {
         check_recovery(scenario, limits, &store, prefix, &ended, observer)?
@@ -100,11 +100,10 @@ fn result_of(
         conclude(scenario, limits, store, recovered, &ended, prefix.to_vec(), observer);
     explored.levels = levels;
     explored.add_run(scenario, &run);
-    explored.searched.facts.furthest_run.iter_mut().for_each(|run| run.has_samples = has_samples);
 
-    let missed = explored.searched.facts.furthest_run.as_ref().and_then(FurthestRun::unreached);
+    let missed = explored.facts.furthest_run.as_ref().and_then(FurthestRun::unreached);
     if let Some(missed) = missed.filter(|_| is_exhausted) {
-        explored.amend(|evidence| evidence.unreached.insert(0, missed));
+        explored.miss(Missed::Other(missed));
     }
     Ok(explored)
 }
@@ -117,8 +116,7 @@ impl Exploration {
             self.waypoints.push((waypoint.sentence, end - std::mem::replace(&mut previous, end)));
         }
         if self.found.is_empty() {
-            self.searched.facts.furthest_run =
-                Some(FurthestRun::of(scenario, &run.steps, &run.ends));
+            self.facts.furthest_run = Some(FurthestRun::of(scenario, &run.steps, &run.ends));
         }
     }
 }

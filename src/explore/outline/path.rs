@@ -1,7 +1,5 @@
 //! Finds a run that follows an outline by a shortest path from each waypoint to the next.
 
-use std::slice;
-
 use crate::explore::Limits;
 use crate::explore::error::{ExploreError, ReachError};
 use crate::explore::findings::Search;
@@ -12,6 +10,7 @@ use crate::invariants::violated;
 use crate::observer::Observer;
 use crate::scenario::outline::Waypoint;
 use crate::scenario::{InvalidScenario, Invariant};
+use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyProtocol, AnyScenario, AnyStep};
 
 /// The invariant that a state at the waypoint violates.
@@ -24,8 +23,11 @@ pub(crate) fn path(
     observer: &mut dyn Observer,
 ) -> Result<Vec<AnyStep>, ReachError> {
     let mut steps = checked_start(scenario).map_err(ExploreError::from)?;
-    for (waypoint, description) in scenario.waypoints.iter().zip(scenario.describe_waypoints()) {
-        let longer = segment(scenario, limits, (&steps, waypoint), observer);
+    for (index, description) in scenario.describe_waypoints().into_iter().enumerate() {
+        // Until the first step, a search sees the events of `start`, which earlier waypoints may have used.
+        let first = if initial_step_count(&steps) == steps.len() { 0 } else { index };
+        let waypoints = &scenario.waypoints[first..=index];
+        let longer = segment(scenario, limits, (&steps, waypoints), observer);
         steps = longer.map_err(ExploreError::from)?.ok_or_else(|| {
             ReachError::NotReached(format!(
                 "the waypoint `{description}` was not reached after a shortest path to each earlier one"
@@ -35,15 +37,18 @@ pub(crate) fn path(
     Ok(steps)
 }
 
-/// Returns `steps`, followed by a shortest path to the waypoint.
+/// Returns `steps`, followed by a shortest path to the last of the waypoints. The others need no step.
 fn segment(
     scenario: &AnyScenario,
     limits: &Limits,
-    (steps, waypoint): (&[AnyStep], &Waypoint<AnyProtocol>),
+    (steps, waypoints): (&[AnyStep], &[Waypoint<AnyProtocol>]),
     observer: &mut dyn Observer,
 ) -> Result<Option<Vec<AnyStep>>, InvalidScenario> {
     // The fast search sees no steps, but it finds a condition as the violation of an invariant.
-    if waypoint.is_condition() && !limits.reference {
+    if let Some(waypoint) = waypoints.last()
+        && waypoint.is_condition()
+        && !limits.reference
+    {
         let reached = waypoint.reached.clone();
         let avoids = Invariant::nodes_capturing(NOT_THERE, "", move |protocol, nodes| {
             if reached(protocol, nodes) { violated("it is") } else { Ok(()) }
@@ -61,8 +66,8 @@ fn segment(
         }
     }
 
-    let outline = (steps, slice::from_ref(waypoint));
-    let mut search = GuidedSearch::begin(scenario, limits, outline, Purpose::ShortestRun)?;
+    let mut search =
+        GuidedSearch::begin(scenario, limits, (steps, waypoints), Purpose::ShortestRun)?;
     search.run(observer)?;
     Ok(search.has_followed().then(|| search.furthest_run().steps))
 }

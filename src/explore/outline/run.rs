@@ -46,10 +46,8 @@ impl Run {
                 if taken == *step && next.panicked.is_none() && scenario.includes(&next.world) {
                     let nodes = (&scenario.protocol, &next.world.nodes[..]);
                     let waypoints = &scenario.waypoints[ends.len()..self.ends.len()];
-                    after = Some((
-                        count_happening(waypoints, Some((&shown, &outbox.events)), nodes),
-                        next,
-                    ));
+                    after =
+                        Some((count_happening(waypoints, (&shown, &outbox.events), nodes), next));
                 }
             });
             let (passed, next) = after?;

@@ -59,11 +59,9 @@ impl<'a> Visits<'a> {
         Visits { scenario, waypoints, purpose, all, latest, furthest: None, entries, agenda }
     }
 
-    /// Adds the run without steps that begins in the state with this index.
-    pub(super) fn add_start(&mut self, index: usize, state: &SearchState) {
-        let nodes = (&self.scenario.protocol, &state.world.nodes[..]);
-        let is_sound = state.panicked.is_none();
-        let stage = if is_sound { count_happening(self.waypoints, None, nodes) } else { 0 };
+    /// Adds the run without steps that begins in the state with this index, and has passed `stage` waypoints.
+    /// Returns whether it is needed.
+    pub(super) fn add_start(&mut self, index: usize, state: &SearchState, stage: usize) -> bool {
         let start = Visit {
             state: index as u32,
             parent: Parent::NONE,
@@ -74,7 +72,8 @@ impl<'a> Visits<'a> {
             earlier: None,
             is_open: true,
         };
-        self.add(start, state, &[]);
+        let number = self.all.len();
+        self.add(start, state, &[]) == number
     }
 
     /// Continues a visit with one step. `known` has the parts of its state. Returns the new visit, or
@@ -88,7 +87,7 @@ impl<'a> Visits<'a> {
         let Visit { stage, depth, gap, .. } = self.all[from];
         let nodes = (&self.scenario.protocol, &next.state.world.nodes[..]);
         let shown = &as_shown(self.scenario, next.before, next.step);
-        let step = Some((shown, next.events));
+        let step = (shown, next.events);
         let is_sound = next.state.panicked.is_none();
         let passed =
             if is_sound { count_happening(&self.waypoints[stage..], step, nodes) } else { 0 };

@@ -162,6 +162,7 @@ impl Values<'_> {
             let mut sends = Vec::new();
             let mut requests = None;
             if panicked.is_none() {
+                observations.answers = self.scenario.answers_in(&out);
                 requests = RequestEffect::in_search(self.scenario, &step, &out);
                 for (to, message) in std::mem::take(&mut out.sends) {
                     let envelope = Envelope { from: me, message };
@@ -218,6 +219,7 @@ impl Values<'_> {
         let CallOutput { choices, node, sends, events, observations, requests, panicked, .. } =
             output;
         self.has_sampled |= observations.has_sampled;
+        self.answers.extend(&observations.answers);
         let me = step.node;
         let (local, _) = self.nodes[me.index()].locals.resolve(node);
         if let Some(mut panicked) = panicked {

@@ -19,7 +19,7 @@ use crate::explore::packed::templates::{ActionKind, Template, TemplateRequest, W
 use crate::explore::packed::values::{Calls, Values};
 use crate::explore::threads::Threads;
 use crate::protocol::NodeId;
-use crate::scenario::recovery::OrderUse;
+use crate::scenario::OrderUse;
 use crate::system::MessageAction;
 use crate::system::search_state::message_actions;
 use crate::system::untyped::AnyScenario;
@@ -313,8 +313,8 @@ impl NodeFiller<'_> {
         let own = self.calls.templates.own(local);
         match own {
             Some(own) => {
-                let offers_all =
-                    !self.shared.has_connections && self.scenario.timer_order != OrderUse::Enforced;
+                let offers_all = !self.shared.has_connections
+                    && self.scenario.variant.timer_order != OrderUse::Enforced;
                 for (nth, &code) in own.codes.iter().enumerate() {
                     if offers_all || nth >= own.timers || self.offers_timer(slot, nth) {
                         list(self, code);

@@ -13,17 +13,18 @@ use crate::explore::packed::reduced::Rules;
 use crate::explore::packed::reduced::trace::with_replies;
 use crate::explore::packed::symmetry;
 use crate::explore::packed::trace::PackedStep;
-use crate::explore::packed::values::{Usage, Values};
+use crate::explore::packed::values::Values;
+use crate::explore::pending::Pending;
 use crate::explore::{Limits, ObsoleteMessages, SearchStats, Symmetry};
 use crate::observer::Observer;
 use crate::protocol::{ClientId, NodeId};
 use crate::recovery::interned::InternedParts;
 use crate::recovery::{Origin, OriginVisitor, Recovery};
-use crate::scenario::facts::{Facts, Reduction, StopReason};
-use crate::scenario::{Bound, InvariantKind, RefinementKind, Violation};
+use crate::scenario::facts::{Reduction, StopReason};
+use crate::scenario::{Bound, RefinementKind, Violation};
 use crate::system::replay::replayed;
 use crate::system::untyped::{AnyScenario, AnyStep};
-use crate::system::{LastStep, SearchState, Start, Unaccepted, UnchangedMonitors};
+use crate::system::{LastStep, SearchState, Start, UnchangedMonitors};
 use crate::util::errors::Stopped;
 
 /// The fast search of one scenario.
@@ -126,6 +127,31 @@ impl<'a> Packed<'a> {
         })
     }
 
+    /// Returns the clients for which the client at this index stands, including itself.
+    fn images_of(&self, client: usize) -> impl Iterator<Item = ClientId> {
+        let renamings = self.values.images.iter().flat_map(|images| images.group.renamings());
+        let images = renamings.filter_map(move |renaming| renaming.clients.get(client).copied());
+        images.chain([client as u8]).map(ClientId)
+    }
+
+    fn observe_usage(&self, pending: &mut Pending, usage: u32) {
+        for (client, &count) in self.values.usages[usage].budget.scripts.iter().enumerate() {
+            for image in self.images_of(client) {
+                pending.requests.accept(self.scenario, image.0.into(), count.into());
+            }
+        }
+    }
+
+    fn observe_slot(&self, pending: &mut Pending, depth: u32, node: usize, slot: u32) {
+        let values = &self.values.nodes[node];
+        let (local, mailbox) = values.parts(slot);
+        // A state lacks the messages that are obsolete, or that have had an eager reply.
+        let hides_messages = !values.discarded.is_empty()
+            || self.core.tables.rules.any() && !values.envelopes.is_empty();
+        let has_messages = hides_messages || !values.mailbox(mailbox).is_empty();
+        pending.observe_node(self.scenario, depth, values.local(local).up, has_messages);
+    }
+
     /// Converts a path from ids to values.
     fn steps_of(&self, path: &[PackedStep]) -> Vec<AnyStep> {
         let [first, moves @ ..] = path else { return Vec::new() };
@@ -210,33 +236,36 @@ impl<'a> Search<'a> for Packed<'a> {
         })
     }
 
-    fn unaccepted(&self) -> Unaccepted {
+    fn pending(&self, prefix: &[AnyStep]) -> Pending {
         let Packed { scenario, values, core, .. } = self;
-        let accept = |unaccepted: &mut Unaccepted, usage: u32| {
-            let Usage { budget, waiting, .. } = &values.usages[usage];
-            for (client, &count) in budget.scripts.iter().enumerate() {
-                let waits = waiting.contains(ClientId(client as u8));
-                let renamings = values.images.iter().flat_map(|images| images.group.renamings());
-                for client in
-                    renamings.map(|renaming| renaming.clients[client].into()).chain([client])
-                {
-                    unaccepted.observe(scenario, client, count, waits);
-                }
-            }
-        };
-        // The tables also have the usage after steps that a bound has excluded. That is enough for a
-        // note if the states are gone or costly to read, but not for the verdict on `responds`.
-        let mut in_tables = Unaccepted::all(scenario);
-        let mut in_states = in_tables.clone();
-        (0..values.usages.len() as u32).for_each(|usage| accept(&mut in_tables, usage));
-        if core.on_disk && !scenario.has_invariant(InvariantKind::Recovers) {
-            return in_tables;
+        let mut in_tables = Pending::all(scenario, prefix);
+        for &(client, number) in &values.answers {
+            in_tables.answers.extend(self.images_of(client.0.into()).map(|own| (own, number)));
         }
+        let mut in_states = in_tables.clone();
+
+        // The tables also have what follows the steps that a bound has excluded. That must do if only
+        // the fingerprints of the states are left.
+        (0..values.usages.len() as u32).for_each(|usage| self.observe_usage(&mut in_tables, usage));
+        for (node, node_values) in values.nodes.iter().enumerate() {
+            for slot in 0..node_values.slots.len() as u32 {
+                self.observe_slot(&mut in_tables, 0, node, slot);
+            }
+        }
+
         let mut is_seen = vec![false; values.usages.len()];
-        let scanned = core.for_each_world(&mut |_, ids| {
+        let scanned = core.for_each_world(&mut |(_, depth), ids| {
+            if in_states.faults.len() > in_tables.faults.len() {
+                for (node, &slot) in ids[..scenario.nodes].iter().enumerate() {
+                    self.observe_slot(&mut in_states, depth, node, slot);
+                }
+            } else if is_seen[ids[scenario.nodes] as usize] {
+                return Ok(());
+            }
+
             let usage = ids[scenario.nodes];
             if !std::mem::replace(&mut is_seen[usage as usize], true) {
-                accept(&mut in_states, usage);
+                self.observe_usage(&mut in_states, usage);
             }
             if in_states == in_tables { Err(Stopped::BY_VISITOR) } else { Ok(()) }
         });
@@ -257,7 +286,7 @@ impl<'a> Search<'a> for Packed<'a> {
             self.core.findings.coverage = Some(report(values, &self.core.tables, goals));
         }
         let stored = self.core.storage_stats();
-        let reduction = self.core.tables.rules.any().then(|| Reduction::Applied {
+        self.core.findings.reduction = self.core.tables.rules.any().then(|| Reduction::Applied {
             without_lazy: None,
             as_set_links: false,
             gave_up_lazy: values.nodes.iter().any(|node| node.lazy.is_given_up()),
@@ -267,7 +296,6 @@ impl<'a> Search<'a> for Packed<'a> {
             fallback: None,
             on_disk: self.core.on_disk && self.limits.peers.is_none(),
             refused: self.refused.take(),
-            facts: Facts { reduction, ..Facts::default() },
             key_bits: stored.key_bits,
             fingerprint: stored.fingerprint_bits,
             slots: values.nodes.iter().map(|node_data| node_data.slots.len()).sum(),

@@ -5,6 +5,7 @@
 //! and their effects are applied by the same `Mailbox`, [`BudgetUsage`] and `Dispatcher` as in `World` and
 //! `SearchState`.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::explore::error::Asymmetry;
@@ -50,6 +51,8 @@ pub(super) struct Values<'a> {
     pub(super) handler_calls: u64,
     /// Whether any of them has called [`Outbox::sample`](crate::Outbox::sample).
     pub(super) has_sampled: bool,
+    /// The requests that any handler has answered.
+    pub(super) answers: BTreeSet<(ClientId, u32)>,
     /// The nondeterministic handler calls: the local state, the step, and the difference.
     pub(super) impure: Vec<(u32, AnyStep, String)>,
     /// The images of values under renamings, if symmetry reduction is in use.
@@ -172,6 +175,7 @@ impl<'a> Values<'a> {
             inputs: inputs.collect(),
             handler_calls: 0,
             has_sampled: false,
+            answers: BTreeSet::new(),
             impure: Vec::new(),
             images: None,
             miss_log: None,

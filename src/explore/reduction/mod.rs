@@ -10,7 +10,7 @@ use crate::explore::{Exploration, Limits, packed};
 use crate::observer::Observer;
 use crate::protocol::{Links, Protocol};
 use crate::scenario::InvariantKind;
-use crate::scenario::facts::Reduction;
+use crate::scenario::facts::{Note, Reduction};
 use crate::scenario::invariant::GoalCondition;
 use crate::system::untyped::{AnyInvariant, AnyScenario};
 
@@ -27,15 +27,16 @@ pub(super) fn explore(
     observer: &mut dyn Observer,
 ) -> Result<Exploration, ExploreError> {
     let reduced = qualify(scenario, limits).and_then(|()| {
-        scenario.validate()?;
+        scenario.check_settings()?;
         // Only invariants that `Limits::only` leaves out can need the full search.
         let is_kept = |invariant: &AnyInvariant| needs_full_search(scenario, invariant).is_none();
         let mut reducible = scenario.clone();
         reducible.retain_invariants(is_kept);
         let mut explored = try_reduced(&reducible, limits, observer)?;
         for AnyInvariant { name, .. } in scenario.invariants.iter().filter(|one| !is_kept(one)) {
-            explored.amend(|evidence| evidence.covered += &format!("; `{name}` was not checked"));
+            explored.facts.caveats.push(Note::Detail(format!("`{name}` was not checked")));
         }
+        explored.derive();
         Ok(explored)
     });
     reduced.or_else(|reason| {

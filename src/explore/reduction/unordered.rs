@@ -48,7 +48,7 @@ pub(super) fn explore(
         _ if race.full_has_won() => Fallback::unsupported(ENDED_FIRST),
         Ok(explored) => {
             return match race.stop_full() {
-                _ if !explored.searched.facts.is_reduced() => Ok(explored),
+                _ if !explored.facts.is_reduced() => Ok(explored),
                 // If the observer has stopped both searches, this may be the only violation.
                 Some(full) if explored.found.is_empty() && !full.found.is_empty() => {
                     Ok(not_reduced(scenario, full, ENDED_FIRST))
@@ -113,7 +113,7 @@ fn confirm_violations(
     }
     if let Some(
         StopReason::MemoryLimit(_) | StopReason::StateLimit(_) | StopReason::TooManyStates,
-    ) = explored.searched.facts.stop
+    ) = explored.facts.stop
     {
         return Err(Fallback::unsupported("there are too many states if messages are duplicated"));
     }

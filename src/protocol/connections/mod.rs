@@ -38,7 +38,7 @@ use crate::protocol::inner_node::InnerNode;
 use crate::protocol::random_inputs::RandomInputs;
 use crate::protocol::{
     Answered, ByzantineNodes, ClientId, Data, Embeds, Label, Node, NodeId, Occurrence, Outbox,
-    Protocol, RuntimeHooks, Shared, StateView, Steps, Summary, Terms,
+    Protocol, RuntimeHooks, Shared, StateView, Steps, Summary, Terms, TimerOrder, TrackedOrder,
 };
 
 /// The protocol `P` over connections; see
@@ -301,6 +301,14 @@ impl<P: Protocol> Protocol for WithConnections<P> {
     }
 
     fn as_transitions(&self) -> Option<&dyn Steps<Self>> {
+        None
+    }
+
+    fn tracked_order(_: &Self::State) -> Option<&TimerOrder<Self::Timer>> {
+        None
+    }
+
+    fn tracked_order_mut(_: &mut Self::State) -> Option<&mut TrackedOrder<Self::Timer>> {
         None
     }
 }

@@ -8,7 +8,7 @@ use crate::protocol::{NodeId, Protocol};
 use crate::scenario::cuts::CutRule;
 use crate::scenario::failure::{Loss, Violation};
 use crate::scenario::rebuilding::rebuilding;
-use crate::scenario::{DownLimit, Invariant, NodeBits, RecoveryRules, Scenario, Scope, StayDown};
+use crate::scenario::{DownLimit, Invariant, NodeBits, RecoveryRules, Scenario, Scope};
 use crate::util::is_default;
 
 /// The highest `RecoveryConfig::overtaken` with which drift was no violation in format 1.
@@ -202,7 +202,12 @@ impl Violation {
         match self.details.needs.later {
             LaterFaults::None => {}
             LaterFaults::StayDown(_) if scenario.faults.restarts == 0 => {}
-            LaterFaults::StayDown(limit) => scenario = Cow::Owned(scenario.staying_down(limit)),
+            LaterFaults::StayDown(limit) => {
+                scenario = Cow::Owned(scenario.staying_down(limit));
+                // The shrinker and the check of a fix start from this budget, and must not end the
+                // crashes that the failure needs.
+                scenario.to_mut().faults.restarts = 0;
+            }
             LaterFaults::Restart | LaterFaults::LossAndRestart => {
                 scenario.to_mut().restart_every_node();
             }
@@ -327,7 +332,8 @@ impl Violation {
         if let LaterFaults::StayDown(limit) = self.details.needs.later {
             scenario.widen_down_limit(limit);
         } else if self.details.needs.later.has_restart() && scenario.faults.restarts == 0 {
-            (scenario.faults.restarts, scenario.stay_down) = (1, StayDown::AtMost(0));
+            scenario.faults.restarts = 1;
+            scenario.set_max_down(0);
         }
         if self.details.needs.later == LaterFaults::LossAndRestart && !self.has_later_loss(scenario)
         {

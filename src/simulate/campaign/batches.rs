@@ -8,6 +8,7 @@ use splitbrain_invariants::interrupt::Interrupt;
 
 use crate::observer::{Observer, Progress, grace_for};
 use crate::scenario::facts::{Note, TailRuns};
+use crate::scenario::missed::Missed;
 use crate::scenario::{DETERMINISTIC, Violation};
 use crate::simulate::campaign::abandoned::{self, Unfinished};
 use crate::simulate::campaign::announcement::Announcement;
@@ -19,7 +20,7 @@ use crate::simulate::campaign::sampler::{PacedRuns, RunId};
 use crate::simulate::campaign::totals::CampaignTotals;
 use crate::simulate::campaign::undecided::UndecidedRounds;
 use crate::simulate::campaign::{Campaign, Failure, Simulation, Until};
-use crate::system::untested::{checked_monitors, untested};
+use crate::system::caveats::weaknesses;
 use crate::system::untyped::AnyScenario;
 use crate::util::words;
 
@@ -211,13 +212,10 @@ impl CampaignTotals {
         // Only an inconclusive verdict gives this reason itself.
         let cut_off = stopped.clone().filter(|_| campaign.keep_going && violation.is_some());
         let evidence = self.evidence(scenario, campaign, violation, stopped);
+        let missed = self.missed(scenario, campaign);
         let results = &mut self.results;
-        let idle = checked_monitors(scenario, &results.unmoved, campaign.only.as_deref());
         let was_quiescent = results.came_to_rest || !campaign.checks_quiescence(scenario);
-        let mut notes = untested(scenario, &idle, was_quiescent);
-        if violation.is_none() && results.runs > 0 {
-            notes.extend(self.unaccepted.of_scripts(scenario).notes(scenario));
-        }
+        let mut notes = weaknesses(scenario, was_quiescent);
         let mut add_note = |text| notes.push(Note::Other(text));
         if let Some(why) = cut_off {
             add_note(format!("the remaining runs were not made: {why}"));
@@ -254,7 +252,12 @@ impl CampaignTotals {
                 words::pluralize(results.runs, "run")
             ));
         }
-        Simulation { failure, others, ..self.simulation(scenario, evidence, notes) }
+
+        let mut simulation =
+            Simulation { failure, others, missed, ..self.simulation(scenario, evidence, notes) };
+        let unexercised = simulation.unexercised(scenario, campaign.only.as_deref());
+        simulation.untested.extend(unexercised.iter().map(Missed::to_warning));
+        simulation
     }
 
     pub(super) fn progress(&self, campaign: &Campaign) -> Progress<'static> {

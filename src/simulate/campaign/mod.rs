@@ -7,7 +7,7 @@
 //! - `entry` has what repeats a run, and `undecided` ends a campaign whose runs keep ending undecided.
 //! - `totals` holds the results, and `kinds` groups failures. `state` is their saved form, and
 //!   `format1` reads that of earlier releases.
-//! - `fitted` says how well the runs have fitted the timers.
+//! - `fitted` says how well the runs have fitted the timers, and `missed` what they never had.
 //! - `shards` divides a campaign among machines, and `open` leaves its rounds to the default check.
 //! - `rerun` is a saved run, `sequel` has the runs after a failure, and `determinism` checks determinism.
 
@@ -20,6 +20,7 @@ pub(crate) mod entry;
 pub(crate) mod fitted;
 pub(crate) mod format1;
 pub(crate) mod kinds;
+mod missed;
 pub(crate) mod open;
 pub(crate) mod pool;
 mod recording;
@@ -42,6 +43,7 @@ use crate::protocol::{Protocol, Span, Step};
 use crate::recovery::UndecidedTrace;
 use crate::scenario::audit::KnownViolation;
 use crate::scenario::facts::{Note, ProgramCounts, TailRuns};
+use crate::scenario::missed::{Missed, Seen};
 use crate::scenario::unreplayable::UnreplayableRun;
 use crate::scenario::verdict::{Evidence, Omission, Verdict};
 use crate::scenario::{InvariantKind, Scenario, Violation};
@@ -66,7 +68,7 @@ use crate::simulate::run::measures::Measures;
 use crate::simulate::run::outcome::{Outcome, Tally};
 use crate::simulate::run::recovery_check::RecoveryCheck;
 use crate::system::CheckedBy;
-use crate::system::untested::{checked_monitors, missed_by_livelock, qualify};
+use crate::system::caveats::caveats;
 use crate::system::untyped::numbered_cluster::RecordLevel;
 use crate::system::untyped::{AnyProtocol, AnyScenario, AnyStep, ConvertSteps};
 use crate::util::random::chain_digest;
@@ -197,12 +199,14 @@ pub struct Simulation<P: Protocol = AnyProtocol> {
     pub quiet: u64,
     /// Whether the system was ever quiescent after a delivery.
     pub came_to_rest: bool,
-    /// The monitors whose state never changed in any run, as indices into the history invariants.
+    /// The monitors that saw their subject in no run, as indices into the history invariants.
     pub unmoved: Vec<usize>,
     /// Notes on what may not have been tested, such as invariants that had nothing to check.
     pub untested: Vec<String>,
     /// The values that `untested` describes.
     pub(crate) notes: Vec<Note>,
+    /// What the scenario declares, and no run has had.
+    pub(crate) missed: Vec<Missed>,
     /// The first run that left recovery undecided.
     pub(crate) undecided: Option<UndecidedTrace>,
     /// The runs that ended at a known violation. No other field counts them as failed.
@@ -446,8 +450,14 @@ impl CampaignTotals {
     ) -> Evidence {
         let results = &self.results;
         let seconds = results.virtual_micros / 1_000_000;
-        let mut covered = format!(
-            "in {}{}{} (seed {}), {}, {}",
+        let tail = match results.tail() {
+            Some(TailRuns { runs: runs @ 1.., steps }) => {
+                format!(", and {} with {}", pluralize(runs, "tail run"), pluralize(steps, "step"))
+            }
+            Some(_) | None => String::new(),
+        };
+        let extent = format!(
+            "in {}{}{} (seed {}), {}, {}{tail}",
             results.paced().unwrap_or_default().describe_with(campaign.first, results.runs),
             campaign.plans.in_words().map_or(String::new(), |plans| format!(" {plans}")),
             if campaign.twice { ", each executed twice" } else { "" },
@@ -455,39 +465,12 @@ impl CampaignTotals {
             pluralize(results.tally.steps, "step"),
             pluralize(seconds, "virtual second")
         );
-        if let Some(TailRuns { runs: runs @ 1.., steps }) = results.tail() {
-            covered +=
-                &format!(", and {} with {}", pluralize(runs, "tail run"), pluralize(steps, "step"));
-        }
-        let missing = results.goals.iter().filter(|(name, runs)| {
-            *runs == 0 && confirmation::is_required(scenario, &campaign.plans, name)
-        });
-        let mut missing: Vec<String> = missing.map(|(name, _)| name.clone()).collect();
-        let declared = results.counts.declared_goals.iter();
-        missing.extend(declared.filter(|(_, runs)| **runs == 0).map(|(name, _)| name.clone()));
-        for invariant in scenario.invariants.iter().filter(|it| campaign.checks(it.name)) {
-            let seen = match invariant.kind() {
-                InvariantKind::Quiescent => results.quiet,
-                InvariantKind::Converges | InvariantKind::Recovers => results.asked_to_settle,
-                _ => continue,
-            };
-            if seen == 0 {
-                missing.push(format!("a quiescent state, where `{}` is checked", invariant.name));
-            }
-        }
-        if results.quiet > 0 && results.tally.delivered > 0 && !results.came_to_rest {
-            missing.extend(
-                missed_by_livelock(scenario, CheckedBy::Simulation)
-                    .filter(|_| campaign.checks_quiescence(scenario)),
-            );
-        }
+        let caveats = to_strings(&caveats(scenario, CheckedBy::Simulation));
+        let covered = [vec![extent], caveats].concat().join("; ");
+
         let only = campaign.only.as_deref();
         let checks_progress =
             scenario.simulation.progress.iter().any(|goal| campaign.checks(goal.name));
-        missing.extend(self.unaccepted.unreached_by_runs(scenario, only));
-        if results.runs == 0 {
-            missing.push("a single run".to_string());
-        }
         let mut omitted: Vec<Omission> = stopped.map(Omission::Stopped).into_iter().collect();
         if results.cut_short > 0 {
             let steps = scenario.simulation.steps;
@@ -550,11 +533,10 @@ impl CampaignTotals {
             omitted.push(Omission::Recovery { invariant, why });
         }
         omitted.extend(left_to_search(scenario, only));
-        let violation = violated.cloned();
-        let mut evidence = Evidence { violation, omitted, unreached: missing, covered };
-        let idle = checked_monitors(scenario, &results.unmoved, only);
-        qualify(scenario, CheckedBy::Simulation, &idle, &mut evidence);
-        evidence
+
+        let missed = self.missed(scenario, campaign);
+        let unreached = to_strings(&scenario.decisive(&missed, Seen::Sample, only));
+        Evidence { violation: violated.cloned(), omitted, unreached, covered }
     }
 }
 
@@ -612,6 +594,7 @@ impl<P: Protocol> Simulation<P> {
             unmoved: self.unmoved,
             untested: self.untested,
             notes: self.notes,
+            missed: self.missed,
             undecided: self.undecided,
             known: self.known,
             unreplayable: self.unreplayable,

@@ -118,7 +118,7 @@ impl<'a> Runner<'a> {
         campaign: &'a Campaign,
         sampler: Sampler,
     ) -> Result<Runner<'a>, SimulateError> {
-        scenario.validate()?;
+        scenario.check_settings()?;
         check_prefix(scenario)?;
         if let Some(only) = &campaign.only {
             scenario.require_property(only).map_err(SimulateError::UnknownProperty)?;

@@ -49,7 +49,7 @@ pub struct CampaignState {
     /// Whether the system was ever quiescent after a delivery.
     #[serde(default, skip_serializing_if = "is_default")]
     pub came_to_rest: bool,
-    /// The monitors whose state never changed in any run, as indices into the history invariants.
+    /// The monitors that saw their subject in no run, as indices into the history invariants.
     #[serde(default, skip_serializing_if = "is_default")]
     pub unmoved: Vec<usize>,
     /// Runs in which clients were almost never answered.

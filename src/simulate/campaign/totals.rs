@@ -16,6 +16,7 @@ use crate::simulate::campaign::sampler::RunId;
 use crate::simulate::campaign::state::CampaignState;
 use crate::simulate::campaign::{Campaign, Simulation};
 use crate::simulate::run::measures::Measures;
+use crate::simulate::run::outcome::Outcome;
 use crate::system::untyped::{AnyScenario, TimerStage, TimerUse};
 use crate::system::{Unaccepted, UnchangedMonitors};
 use crate::util::lists::collect_by_insert;
@@ -150,6 +151,7 @@ impl CampaignTotals {
             unmoved: results.unmoved,
             untested: to_strings(&notes),
             notes,
+            missed: Vec::new(),
             known: Vec::new(),
             undecided: None,
             asked_to_settle: results.asked_to_settle,
@@ -226,7 +228,9 @@ impl CampaignTotals {
         };
         if self.results.runs > 0 {
             let first = runner.campaign.first;
-            let digest = runner.outcome_of(first).1.digest;
+            let Outcome { digest, unmoved, .. } = runner.outcome_of(first).1;
+            // A file of 0.2.0 lists every monitor whose state has not changed, even if it saw its subject.
+            self.results.unmoved.retain(|monitor| unmoved.contains(monitor));
             let others = &self.results.other_first_digests;
             if digest != self.first_digest && !others.contains(&format!("{digest:016x}")) {
                 return Err(changed(first));
@@ -310,7 +314,8 @@ pub(crate) fn from_saved(
     });
     let notes = violation.iter().map(|_| Note::Other(why.to_string())).chain(known).collect();
 
-    let mut simulation = totals.simulation(scenario, evidence, notes);
+    let missed = totals.missed(scenario, campaign);
+    let mut simulation = Simulation { missed, ..totals.simulation(scenario, evidence, notes) };
     let saved = results.goals.iter().map(|(name, runs)| (intern(name), *runs));
     simulation.goals.splice(..scenario.goals.len(), saved);
     if violation.is_none() {

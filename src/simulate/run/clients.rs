@@ -282,9 +282,17 @@ impl Run<'_> {
             return true;
         }
 
-        let request = AnyRequest::Next(client, request);
-        let exists = self.cluster.generate_request(request, &mut self.clients.acceptors);
-        cursor.refused = attempt.filter(|_| exists && self.clients.acceptors.is_empty());
+        let acceptors = &mut self.clients.acceptors;
+        acceptors.clear();
+        let exists = if self.scenario.simulation.generates_requests() {
+            self.cluster.generate_request(AnyRequest::Next(client, request), acceptors)
+        } else if let Some((to, input)) = self.scenario.next_input(client, request as u16) {
+            self.cluster.offer(*to, input, acceptors);
+            true
+        } else {
+            false
+        };
+        cursor.refused = if exists && acceptors.is_empty() { attempt } else { None };
         exists
     }
 
@@ -346,7 +354,8 @@ impl Run<'_> {
         for (client, request) in answers.drain(..) {
             if self.clients.sessions.is_some() {
                 self.on_session_response(client, request);
-            } else if let request = self.position(client, request)
+            } else if self.clients.rule != ClientRule::Continues
+                && let request = self.position(client, request)
                 && let Some(cursor) = self.clients.cursors.get_mut(usize::from(client.0))
                 && cursor.request == request
             {

@@ -201,7 +201,7 @@ impl Run<'_> {
     fn sample_cuts(&mut self, scenario: &AnyScenario, invariant: &AnyInvariant) -> Vec<Cuts> {
         // A node that has crashed permanently does not restart.
         let is_lost = |node| self.faults.stays_down(node);
-        let contradicts_plan = scenario.faults.restarts > 0
+        let contradicts_plan = scenario.restarts_down_nodes()
             && self.may_stay_down()
             && scenario.node_ids().any(is_lost);
         if contradicts_plan || !scenario.is_case_for(self.down_nodes()) {

@@ -11,6 +11,7 @@ use crate::protocol::node::Knockout;
 use crate::protocol::{
     Answered, ByzantineNodes, ClientId, Connections, Embeds, Label, Node, NodeId, Occurrence,
     Outbox, Protocol, RandomInputs, RuntimeHooks, Shared, StateView, Steps, Summary, Terms,
+    TimerOrder, TrackedOrder,
 };
 use crate::scenario::audit::KnownViolation;
 use crate::scenario::{SampledOperation, To, Violation};
@@ -302,6 +303,14 @@ impl Protocol for AnyProtocol {
 
     fn connections(&self) -> Option<&dyn Connections<Self>> {
         self.0.connections()
+    }
+
+    fn tracked_order(state: &AnyState) -> Option<&TimerOrder<Value>> {
+        state.order.as_deref()
+    }
+
+    fn tracked_order_mut(state: &mut AnyState) -> Option<&mut TrackedOrder<Value>> {
+        Some(&mut state.order)
     }
 
     fn on_disconnect(&self, _: &mut AnyState, _: NodeId, _: &mut Outbox<Self>) {

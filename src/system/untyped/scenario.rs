@@ -1,4 +1,4 @@
-//! Erases the types of scenarios, and converts steps in both directions.
+//! Converts scenarios and steps to their type-erased forms, and back.
 
 use std::any::{Any, TypeId};
 use std::borrow::Cow;
@@ -9,7 +9,9 @@ use crate::protocol::adapters::lives::ClusterLives;
 use crate::protocol::{Data, Node, NodeId, Nodes, Protocol, Saved, Shared, Step, World};
 use crate::scenario::invariant::lift_check;
 use crate::scenario::simulation::ClientRequest;
-use crate::scenario::{ClientScript, EventUse, NodesFn, Operations, Scenario, SimulationConfig};
+use crate::scenario::{
+    ClientScript, EventUse, NodesFn, Operations, Scenario, SimulationConfig, TypedParts,
+};
 use crate::system::untyped::saved_values::{Codec, TypedCodec};
 use crate::system::untyped::value::{AnyState, Value};
 use crate::system::untyped::{Adapter, AnyNode, AnyProtocol, AnyScenario, AnyStep, AnyWorld};
@@ -77,35 +79,15 @@ fn untyped<P: Protocol>(
         ),
         choices: step.choices.clone(),
     };
-    AnyScenario {
-        model: scenario.model.clone(),
-        name: scenario.name.clone(),
-        bug: scenario.bug.clone(),
-        parameters: scenario.parameters.clone(),
-        nodes: scenario.nodes,
-        min_nodes: scenario.min_nodes,
-        names: scenario.names.clone(),
-        links: scenario.links,
-        keeps_timer_delays: scenario.keeps_timer_delays,
-        timer_order: scenario.timer_order,
-        forgets_machines: scenario.forgets_machines,
-        step_rules: scenario.step_rules,
+    scenario.with_parts(TypedParts {
         timers: map_vec(&scenario.timers, adapter.timer_rule),
         timing_assumptions: map_vec(&scenario.timing_assumptions, adapter.timing_assumption),
         scripts: map_vec(&scenario.scripts, |script| ClientScript {
             inputs: map_vec(&script.inputs, |(to, value)| (*to, input(value))),
         }),
-        has_sampled_scripts: scenario.has_sampled_scripts,
         input_guards: map_vec(&scenario.input_guards, adapter.input_guard),
-        faults: scenario.faults,
-        stay_down: scenario.stay_down,
-        may_stay_down: scenario.may_stay_down,
-        may_crash: scenario.may_crash.clone(),
-        lost_only_when_down: scenario.lost_only_when_down,
-        clocks: scenario.clocks.clone(),
         invariants: map_vec(&scenario.invariants, adapter.invariant),
         goals: map_vec(&scenario.goals, adapter.goal),
-        depth: scenario.depth,
         constraints: map_vec(&scenario.constraints, adapter.constraint),
         prefix: scenario.prefix.as_ref().map(|(name, steps)| (*name, map_vec(steps, step))),
         waypoints: map_vec(&scenario.waypoints, |waypoint| {
@@ -116,8 +98,44 @@ fn untyped<P: Protocol>(
             counts: scenario.count_names(),
         }),
         simulation: untyped_config(&scenario, adapter),
-        protocol: adapter.wrap(scenario, codec),
+        protocol: adapter.wrap(scenario.clone(), codec),
+    })
+}
+
+/// Returns an engine's copy of a scenario with the `declared` functions in place of the erased
+/// ones, for a simulated cluster. It has those of the declared properties that the copy has kept.
+pub(super) fn typed_scenario<P: Protocol>(
+    erased: &AnyScenario,
+    declared: &Scenario<P>,
+) -> Scenario<P> {
+    let mut invariants = declared.invariants.clone();
+    invariants.retain(|invariant| erased.find_invariant(invariant.name).is_some());
+    let mut goals = declared.goals.clone();
+    goals.retain(|goal| erased.goals.iter().any(|kept| kept.name == goal.name));
+
+    // A cluster only calls the functions of these settings. The simulator reads the erased ones.
+    let mut simulation = declared.simulation.clone();
+    if erased.simulation.progress.is_none() {
+        simulation.progress = None;
     }
+
+    erased.with_parts(TypedParts {
+        protocol: declared.protocol.clone(),
+        timers: declared.timers.clone(),
+        timing_assumptions: declared.timing_assumptions.clone(),
+        scripts: map_vec(&erased.scripts, |script| ClientScript {
+            inputs: map_vec(&script.inputs, |(to, input)| (*to, typed(input))),
+        }),
+        input_guards: declared.input_guards.clone(),
+        invariants,
+        goals,
+        constraints: declared.constraints.clone(),
+        // The simulator chooses the steps.
+        prefix: None,
+        waypoints: Vec::new(),
+        simulation,
+        typed_events: None,
+    })
 }
 
 /// Erases the type of nodes.
@@ -154,11 +172,6 @@ pub(crate) fn untyped_predicate<P: Protocol>(
         Some(same) => Arc::clone(same),
         None => lift_check(Arc::clone(predicate)),
     }
-}
-
-/// Restores the type of a client script.
-pub(super) fn typed_script<P: Protocol>(script: &ClientScript<AnyProtocol>) -> ClientScript<P> {
-    ClientScript { inputs: map_vec(&script.inputs, |(to, input)| (*to, typed(input))) }
 }
 
 fn untyped_config<P: Protocol>(

@@ -19,8 +19,7 @@ use serde_json::value::RawValue;
 
 use crate::protocol::adapters::incarnation::Starting;
 use crate::protocol::adapters::lives::Lives;
-use crate::protocol::{Data, Node, Protocol, Shared};
-use crate::system::timer_order::{TimerOrder, TrackedOrder};
+use crate::protocol::{Data, Node, Protocol, Shared, TimerOrder, TrackedOrder};
 
 /// A type-erased message, timer, input or event.
 #[derive(Clone)]

@@ -11,6 +11,7 @@ use crate::system::Replay;
 use crate::system::replay::exceeded_bounds;
 use crate::system::untyped::AnyScenario;
 use crate::testing::CheckOptions;
+use crate::testing::environment::Environment;
 use crate::testing::error::TestError;
 use crate::testing::progress::print_uncaptured;
 use crate::testing::regression::folder::{Objection, SavedFile, TestObservers};
@@ -26,11 +27,18 @@ pub(super) fn objections(
     timer_type: &'static str,
     options: &CheckOptions,
 ) -> Result<Vec<Objection>, TestError> {
+    let environment = Environment::read()?;
     let mut objections = Vec::new();
     for declared in scenarios {
         if files.iter().any(|saved| std::ptr::eq(saved.declared, declared)) {
-            objections.extend(check_fix(&options.for_fix(declared, timer_type)?, options, files));
+            let fix = options.for_fix(declared, timer_type, environment)?;
+            let observers = TestObservers::new(&declared.name, options, environment);
+            objections.extend(check_fix(&fix, observers, files));
         }
+    }
+
+    if let Some(advice) = environment.how_to_repeat() {
+        objections.iter_mut().for_each(|objection| objection.text += &format!("\nnote: {advice}"));
     }
     Ok(objections)
 }
@@ -39,7 +47,7 @@ pub(super) fn objections(
 #[inline]
 fn check_fix(
     fix: &FixRequest<'_>,
-    options: &CheckOptions,
+    mut observers: TestObservers<'_>,
     all: &[SavedFile<'_>],
 ) -> Vec<Objection> {
     let (mut files, mut kept, mut objections) = (Vec::new(), Vec::new(), Vec::new());
@@ -53,7 +61,7 @@ fn check_fix(
         }
     }
 
-    let judgements = fix.check(&kept, &mut TestObservers::new(&fix.declared.name, options));
+    let judgements = fix.check(&kept, &mut observers);
     let results = files.iter().zip(&kept).zip(judgements);
     let (passed, failed): (Vec<_>, Vec<_>) = results.partition(|(_, it)| it.passes());
     objections.extend(failed.into_iter().map(|((saved, kept), it)| objection(saved, kept, it)));

@@ -13,6 +13,7 @@ use crate::observer::Observer;
 use crate::system::untyped::{AnyScenario, Codec};
 use crate::testing::CheckOptions;
 use crate::testing::check::DEFAULT_TIME;
+use crate::testing::environment::Environment;
 use crate::testing::failure::{Novelty, save_and_describe};
 use crate::testing::progress::{TestObserver, fail, print_uncaptured};
 use crate::util::input::FileKind;
@@ -148,25 +149,26 @@ impl<'a> SavedFile<'a> {
 pub(super) struct TestObservers<'a> {
     name: &'a str,
     options: &'a CheckOptions,
+    environment: Environment,
     current: Option<TestObserver>,
 }
 
 impl<'a> TestObservers<'a> {
-    pub(super) fn new(name: &'a str, options: &'a CheckOptions) -> Self {
-        TestObservers { name, options, current: None }
+    pub(super) fn new(name: &'a str, options: &'a CheckOptions, environment: Environment) -> Self {
+        TestObservers { name, options, environment, current: None }
     }
 }
 
 impl Observers for TestObservers<'_> {
     fn for_fixed_work(&mut self) -> &mut dyn Observer {
-        let time = self.options.time.unwrap_or(Duration::MAX);
+        let time = self.options.own_time(self.environment).unwrap_or(Duration::MAX);
         let observer = self.current.insert(TestObserver::with_time_limit(self.name, time));
         observer.is_default_check = true;
         observer
     }
 
     fn for_budget(&mut self, request: &mut CheckRequest) -> &mut dyn Observer {
-        self.current.insert(self.options.observer(self.name, request))
+        self.current.insert(self.options.observer(self.name, request, self.environment))
     }
 }
 

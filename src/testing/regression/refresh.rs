@@ -12,6 +12,7 @@ use crate::shrink::fix_status::{bounded_by, contains, walk_near};
 use crate::system::Replay;
 use crate::system::untyped::AnyScenario;
 use crate::testing::CheckOptions;
+use crate::testing::environment::Environment;
 use crate::testing::files::kept_name;
 use crate::testing::progress::print_uncaptured;
 use crate::testing::regression::folder::{SavedFile, TestObservers};
@@ -158,7 +159,9 @@ fn find_again(
     let fix = FixRequest { recheck, claims_repair: false, ..FixRequest::new(scenario, timer_type) };
     let kept = KeptFile { file: file.clone(), restored: scenario.clone() };
     let options = CheckOptions::new();
-    let judgement = fix.check(&[kept], &mut TestObservers::new(&saved.name, &options)).remove(0);
+    let judgement = fix
+        .check(&[kept], &mut TestObservers::new(&saved.name, &options, Environment::UNSET))
+        .remove(0);
     match judgement.counterexample {
         Some(found) if found.file.invariant == *invariant => Ok((found.file, Source::Other)),
         _ if judgement.passes() => Err(NotRefreshed::NoViolation(judgement.evidence.covered)),

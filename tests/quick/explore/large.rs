@@ -32,7 +32,10 @@ fn comparable(report: ExploreReport, limits: &Limits) -> String {
             .find(|found| Some(&found.invariant) == limits.only.as_ref());
         return format!("{:?}", target.map(|found| found.steps));
     }
-    format!("{:?}", ExploreReport { searched: SearchStats::default(), ..report })
+    format!(
+        "{:?}",
+        ExploreReport { searched: SearchStats::default(), facts: Default::default(), ..report }
+    )
 }
 
 /// Returns the size of the largest search to compare. With a lower limit, some models have none.

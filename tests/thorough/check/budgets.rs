@@ -266,14 +266,13 @@ fn a_failure_with_a_derived_seed_names_the_seed_of_its_check() {
 }
 
 #[test]
-fn the_environment_sets_the_defaults_and_a_failure_prints_them() {
+fn the_environment_changes_the_options_and_a_failure_prints_it() {
     let variables = [("SPLITBRAIN_SEED", "7"), ("SPLITBRAIN_BUDGET", "0.002")];
     let Some((code, printed)) = in_child(&variables, || {
         let (checked, same) =
-            (draft(ENDLESS).check(), draft(ENDLESS).check_using(&budget(0.002).seed(7)));
+            (draft(ENDLESS).check(), draft(ENDLESS).check_using(&budget(1.0).seed(1)));
         assert_eq!(checked.covered, same.covered);
-        assert!(!has_note(&same, "SPLITBRAIN"));
-        for other in [budget(0.004), CheckOptions::new().seed(1)] {
+        for other in [budget(2.0), CheckOptions::new().seed(7)] {
             assert_ne!(draft(ENDLESS).check_using(&other).covered, checked.covered);
         }
         draft(Counter { odds: 3, ..ENDLESS }).check().assert_no_violation();

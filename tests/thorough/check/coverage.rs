@@ -1,6 +1,9 @@
 //! A check claims only what its engines have checked, and keeps their notes.
 
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
 use splitbrain::explore::{ExploreOptions, Limits};
+use splitbrain::report::Missed;
 use splitbrain::report::{Note, PropertyStatus};
 use splitbrain::testing::{CheckOptions, Checked};
 use splitbrain::*;
@@ -118,12 +121,10 @@ impl Protocol for Ticker {
 
 /// Returns a scenario whose monitor records nothing before a node has counted to `wakes_at`.
 fn ticker(ticker: Ticker, wakes_at: u32) -> Scenario<Ticker> {
-    let monitor = Invariant::<Ticker>::history("watched", "Any.", wakes_at, |wakes_at, seen| {
-        if matches!(seen, Observed::Event { event, .. } if **event >= *wakes_at) {
-            *wakes_at = 0;
-        }
-        Ok(())
-    });
+    let monitor = properties::replicated_log::state_machine_safety::<Ticker, _, _>(
+        move |count, _| (*count >= wakes_at).then_some(((), ())),
+        |_, (), (), ()| unreachable!("all entries are equal"),
+    );
     let counts = Goal::<Ticker>::node("counts", "A node counts.", |node| node.state > 0);
     Scenario::new("ticker", ticker, 2).invariant(monitor).goal(counts)
 }
@@ -145,10 +146,15 @@ fn a_proof_says_that_it_has_tried_one_value_of_a_sample() {
 }
 
 #[test]
-fn the_pass_of_a_draft_names_a_monitor_that_no_engine_has_exercised() {
+fn a_draft_does_not_pass_if_no_engine_has_exercised_its_monitor() {
     let is_idle = |checked: Checked<Ticker>| {
-        checked.assert_no_violation();
-        checked.facts().notes.contains(&Note::IdleMonitors(vec!["watched"]))
+        let is_idle =
+            checked.facts().missed.iter().any(|miss| matches!(miss, Missed::Subject { .. }));
+        assert_eq!(
+            catch_unwind(AssertUnwindSafe(|| checked.assert_no_violation())).is_err(),
+            is_idle
+        );
+        is_idle
     };
     let never = ticker(Ticker::Forever, u32::MAX);
     assert!(is_idle(never.simulate(3, 1)));

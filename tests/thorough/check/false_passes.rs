@@ -102,7 +102,7 @@ fn the_recovery_search_and_the_reference_search_obey_the_memory_limit() {
     pin(&first_clause(&run_search(&recovery, &limits).verdict));
     let reference = run_search(&scenario, &Limits { reference: true, ..limits });
     assert_eq!(reference.verdict.exit_code(), 3, "{}", reference.verdict);
-    assert_eq!(reference.searched.facts.stop, Some(StopReason::MemoryLimit(4 << 20)));
+    assert_eq!(reference.facts.stop, Some(StopReason::MemoryLimit(4 << 20)));
 }
 
 #[test]

@@ -10,5 +10,6 @@ mod parallel_transitions;
 mod reductions;
 mod refinement;
 mod specifications;
+mod start_events;
 mod state_keys;
 mod symmetry;

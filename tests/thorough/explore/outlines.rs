@@ -143,7 +143,10 @@ fn a_step_counts_once_and_before_its_events() {
 #[test]
 fn a_depth_bounds_the_steps_between_waypoints() {
     repaired(3).depth(2).explore().assert_holds();
-    repaired(3).depth(1).explore().assert_cannot_happen("alice has the lock");
+
+    // A restart needs a second step, too.
+    let shallow = repaired(3).depth(1).faults(Faults { crashes: 1, ..Faults::NONE });
+    shallow.explore().assert_cannot_happen("alice has the lock");
 }
 
 #[test]

@@ -20,7 +20,7 @@ use test_support::skipped::Skipped;
 
 fn report(model: &dyn AnyModel, request: &Request, limits: &Limits) -> ExploreReport {
     let report = explore_model(model, request, limits);
-    ExploreReport { searched: SearchStats::default(), ..report }
+    ExploreReport { searched: SearchStats::default(), facts: Default::default(), ..report }
 }
 
 /// Returns what every search must agree on: the verdict, the trace lengths, and the depth of each
@@ -244,8 +244,8 @@ impl Protocol for Alone {
 
 /// Describes an exploration, without the details of how it searched.
 fn describe(explored: &Exploration<Alone>) -> String {
-    let (searched, evidence) = Default::default();
-    format!("{:#?}", Exploration { searched, evidence, ..explored.clone() })
+    let (searched, evidence, facts) = Default::default();
+    format!("{:#?}", Exploration { searched, evidence, facts, ..explored.clone() })
 }
 
 #[test]
@@ -382,7 +382,11 @@ fn fingerprints_and_wide_keys_give_the_same_result_on_every_scenario() {
             let checks_stability = exact.facts().recovery.iter().any(|(_, bound)| {
                 matches!(bound, splitbrain::report::RecoveryBound::Stable { .. })
             });
-            let exact = ExploreReport { searched: SearchStats::default(), ..exact };
+            let exact = ExploreReport {
+                searched: SearchStats::default(),
+                facts: Default::default(),
+                ..exact
+            };
             let wide = Limits { at_least_bits: 256, ..narrow };
             assert_eq!(report(model, &request, &wide), exact, "{name}");
             let hashed = Limits { fingerprint: Some(Fingerprint::BITS_64), ..wide };
@@ -426,8 +430,8 @@ fn a_search_ends_at_its_memory_limit() {
     };
     let stop = StopReason::MemoryLimit(8 << 20);
     assert!(error.starts_with(&format!("{stop}; ")), "{error}");
-    assert_eq!(explored.searched.facts.stop, Some(stop));
-    assert!(explored.searched.facts.growth_hint.is_some(), "{error}");
+    assert_eq!(explored.facts.stop, Some(stop));
+    assert!(explored.facts.growth_hint.is_some(), "{error}");
     assert!(explored.searched.bytes <= 8 << 20, "{} bytes", explored.searched.bytes);
     assert!(explored.completed.is_some_and(|depth| depth > 2), "{:?}", explored.completed);
 }

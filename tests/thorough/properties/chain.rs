@@ -123,7 +123,9 @@ fn each_rule_rejects_its_violation() {
 fn a_member_that_is_down_is_skipped() {
     let script = [(1, Apply('a')), (1, Clean(1))];
     scenario(&script).explore().assert_violates("update-propagation");
-    scenario(&script)
+
+    // The reply exercises `durability`.
+    scenario(&[script[0], script[1], (1, Reply('a'))])
         .faults(Faults { crashes: 1, ..Faults::NONE })
         .input_guard(|nodes, _, _| !nodes[0].up)
         .goal(Goal::node("clean", "An update is clean.", |node| node.state.clean == 1))

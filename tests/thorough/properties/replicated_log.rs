@@ -81,7 +81,10 @@ fn compacted(compacted: usize, server: Server) -> Server {
 }
 
 /// Returns a scenario in which n0 and then n1 take these states.
-fn scenario(states: [Server; 2], invariants: [Invariant<Scripted>; 4]) -> Scenario<Scripted> {
+fn scenario(
+    states: [Server; 2],
+    invariants: impl IntoIterator<Item = Invariant<Scripted>>,
+) -> Scenario<Scripted> {
     Scenario::new("scripted", Scripted, 2)
         .client([0, 1].map(|id| To::Node(NodeId(id))).into_iter().zip(states))
         .with_invariants(invariants)
@@ -155,8 +158,15 @@ fn a_snapshot_stands_for_its_entries_and_no_others() {
     let check = |states| scenario(states, replicated_log::invariants()).explore();
 
     check([leader(1, &[1, 1], 2), compacted(1, leader(2, &[1, 1, 2], 0))]).assert_holds();
-    check([follower(&[1], 0), compacted(2, follower(&[1, 2, 3], 0))]).assert_holds();
-    check([compacted(1, follower(&[1, 2, 3], 0)), follower(&[1, 2, 3], 0)]).assert_holds();
+
+    // Followers without commits exercise only `log-matching`.
+    for states in [
+        [follower(&[1], 0), compacted(2, follower(&[1, 2, 3], 0))],
+        [compacted(1, follower(&[1, 2, 3], 0)), follower(&[1, 2, 3], 0)],
+    ] {
+        let [_, log_matching, ..] = replicated_log::invariants();
+        scenario(states, [log_matching]).explore().assert_holds();
+    }
 
     check([leader(1, &[1, 1], 2), compacted(1, leader(2, &[1], 0))])
         .assert_violates("leader-completeness");
@@ -171,11 +181,10 @@ fn a_snapshot_stands_for_its_entries_and_no_others() {
 fn entries_of_one_index_and_term_must_have_the_same_content() {
     // Here the log holds contents, and every entry is of term 1.
     let check = |one, other| {
-        let mut invariants = replicated_log::invariants();
-        invariants[1] = replicated_log::log_matching::<Scripted, u64>(|server| {
+        let log_matching = replicated_log::log_matching::<Scripted, u64>(|server| {
             server.log.iter().map(|content| (1, content)).collect()
         });
-        scenario([follower(&[one], 0), follower(&[other], 0)], invariants).explore()
+        scenario([follower(&[one], 0), follower(&[other], 0)], [log_matching]).explore()
     };
     check(7, 7).assert_holds();
     check(7, 8).assert_violates("log-matching");

@@ -259,7 +259,12 @@ fn assert_searches_agree<P: Protocol>(scenario: &Scenario<P>) -> Exploration<P> 
     ];
     let report = searches.map(|limits| {
         let explored = run_search(scenario, &limits);
-        let explored = Exploration { searched: SearchStats::default(), coverage: None, ..explored };
+        let explored = Exploration {
+            searched: SearchStats::default(),
+            facts: Default::default(),
+            coverage: None,
+            ..explored
+        };
         format!("{explored:#?}")
     });
     assert_eq!(report[0], report[1], "packed");

@@ -22,7 +22,7 @@ use splitbrain::explore::{
 };
 use splitbrain::internal::is_within_constraints;
 use splitbrain::report::Note;
-use splitbrain::settings::TimerBound;
+use splitbrain::settings::{Bound, TimerBound};
 use splitbrain::shrink::{Effort, shrink};
 use splitbrain::simulate::{Campaign, FaultKinds};
 use splitbrain::{Links, NodeId, Scenario, Step};
@@ -86,14 +86,15 @@ fn no_walk_is_shorter(
 /// Describes an exploration, without the details of how it searched.
 fn summary(explored: Exploration<Table>) -> String {
     let evidence = splitbrain::Evidence::default();
-    format!("{:#?}", Exploration { searched: SearchStats::default(), evidence, ..explored })
-}
-
-/// Removes the notes on requests that were not accepted. A search that cannot read its states again also
-/// counts a request that only the depth bound has excluded.
-fn without_requests(summary: &str) -> String {
-    let is_other = |line: &&str| !line.contains("no run accepted") && !line.contains("untested: [");
-    summary.lines().filter(is_other).filter(|line| line.trim() != "],").collect()
+    format!(
+        "{:#?}",
+        Exploration {
+            searched: SearchStats::default(),
+            facts: Default::default(),
+            evidence,
+            ..explored
+        }
+    )
 }
 
 /// Returns whether the verdict is a violation, or else states the odds of a fingerprint collision.
@@ -190,13 +191,13 @@ proptest! {
         let packed = run_search(&scenario, &exact_limits);
         let plain = reference::explore(&scenario, &exact_limits, &mut NoObserver).expect("it does");
         prop_assert_eq!(&packed.searched.fallback, &None);
-        let exact = plain.evidence.clone();
+        let (exact, untested) = (plain.evidence.clone(), plain.untested.clone());
         let plain = summary(plain);
         prop_assert_eq!(summary(packed), plain.clone());
         let (spill, in_memory) = (Some(std::env::temp_dir()), Some(200));
         let on_disk = Limits { spill, in_memory, ..exact_limits.clone() };
         let on_disk = run_search(&scenario, &on_disk);
-        prop_assert_eq!(without_requests(&summary(on_disk)), without_requests(&plain));
+        prop_assert_eq!(summary(on_disk), plain.clone());
         if print.is_some() && at_least_bits > 0 {
             let hashed = Limits { fingerprint: print, ..exact_limits };
             let hashed = run_search(&scenario, &hashed);
@@ -204,9 +205,12 @@ proptest! {
             prop_assert!(states_odds(&hashed), "{}", hashed.verdict);
             prop_assert_eq!(&hashed.evidence.violation, &exact.violation);
             prop_assert_eq!(&hashed.evidence.omitted, &exact.omitted);
-            prop_assert_eq!(hashed.evidence.unreached.len(), exact.unreached.len());
-            let hashed = summary(Exploration { verdict: exact.verdict(), ..hashed });
-            prop_assert_eq!(without_requests(&hashed), without_requests(&plain));
+            // Without its states, a search also counts a request or a fault that a bound has excluded.
+            let is_bounded = hashed.cut.contains(&Bound::Depth) || hashed.cut.contains(&Bound::Constraint);
+            prop_assert!(is_bounded || hashed.evidence.unreached.len() == exact.unreached.len());
+            let untested = if is_bounded { untested } else { hashed.untested.clone() };
+            let hashed = summary(Exploration { verdict: exact.verdict(), untested, ..hashed });
+            prop_assert_eq!(hashed, plain);
         }
     }
 

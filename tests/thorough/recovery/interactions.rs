@@ -520,19 +520,19 @@ fn second_request(node: NodeId, input: Input) -> Scenario<StaysBusy> {
 
 #[test]
 fn a_request_that_no_run_accepts_is_named() {
-    for (node, input, exit_code) in
+    // A sample is vacuous only if the request would have opened an obligation.
+    for (node, input, sampled) in
         [(N0, Input::Request, 4), (N0, Input::Suspect, 0), (N1, Input::Request, 0)]
     {
         // An obligation that is closed at once counts, also under a constraint.
         let scenario = second_request(node, input).node_constraint("any state", |_, _, _| true);
         let reference = scenario.explore_using(&ExploreOptions::new().reference());
-        for checked in [scenario.check(), reference, scenario.simulate(5, 1)] {
+        for (checked, exit_code) in
+            [(scenario.check(), 4), (reference, 4), (scenario.simulate(5, 1), sampled)]
+        {
             assert_eq!(checked.verdict.exit_code(), exit_code, "{}", checked.verdict);
-            let is_named = |note: &Note| match note {
-                Note::NeverAccepted { first: 1, inputs, .. } => *inputs == [format!("{input:?}")],
-                _ => false,
-            };
-            assert!(checked.facts().notes.iter().any(is_named), "{:?}", checked.facts().notes);
+            let [missed] = &checked.facts().missed[..] else { panic!("{checked}") };
+            assert!(missed.to_string().contains(&format!("{input:?}")), "{missed}");
         }
     }
     pin(&second_request(N0, Input::Request).check().verdict);

@@ -56,7 +56,7 @@ const INCONCLUSIVE: u8 = 3;
 fn pin_verdict<P: Protocol>(name: impl std::fmt::Display, scenario: &Scenario<P>) -> u8 {
     let explored = explore_and_compare(scenario);
     let steps = explored.found.first().map(|found| format!("after step {}: ", found.trace.len()));
-    let runs = explored.searched.facts.undecided_runs.iter();
+    let runs = explored.facts.undecided_runs.iter();
     let advice = String::from_iter(runs.flat_map(|run| &run.advice).map(|it| format!("\n{it}")));
     pin_case(&name, &format!("{}{}{advice}", steps.unwrap_or_default(), explored.verdict));
     explored.verdict.exit_code()

@@ -1,7 +1,10 @@
 //! A scenario may have several constraints and guards, and they may precede a wrapper.
 
+use splitbrain::report::Missed;
+use splitbrain::testing::Checked;
 use splitbrain::{
-    Faults, Invariant, NodeId, Nothing, Outbox, Protocol, RecoveryConfig, Scenario, To, Units, data,
+    Faults, Invariant, NodeId, Nothing, Outbox, Protocol, RecoveryConfig, Scenario, To, Units,
+    Verdict, data,
 };
 use test_support::engine::require;
 
@@ -46,12 +49,25 @@ const RULES: [Rule; 5] = [
     |it, max| it.global_input_guard(move |world, _, ()| world.nodes[0].state < max),
 ];
 
+/// Asserts that only the first input is sent. After a guard that holds, and after a constraint it is vacuous.
+#[track_caller]
+fn assert_ends_the_script<P: splitbrain::Saved>(checked: &Checked<P>) {
+    let [Missed::Inputs { first: 1, is_guarded, .. }] = checked.facts().missed[..] else {
+        panic!("{checked}")
+    };
+    match checked.verdict {
+        Verdict::Holds { .. } => assert!(is_guarded, "{checked}"),
+        Verdict::Vacuous { .. } => assert!(!is_guarded, "{checked}"),
+        _ => panic!("{checked}"),
+    }
+}
+
 #[test]
 fn two_rules_both_apply() {
     for (first, second) in RULES.into_iter().flat_map(|first| RULES.map(|second| (first, second))) {
         for (one, other) in [(1, 9), (9, 1)] {
             let explored = second(first(counter(3), one), other).explore();
-            explored.assert_holds();
+            assert_ends_the_script(&explored);
             assert_eq!(explored.covered.states, 2);
         }
         second(first(counter(3), 9), 9).explore().assert_violates("small");
@@ -62,8 +78,8 @@ fn two_rules_both_apply() {
 fn a_rule_may_precede_a_wrapper() {
     let silent = || [(NodeId(2), Vec::new())];
     for rule in RULES {
-        rule(counter(3), 1).with_tcp(0).check().assert_holds();
-        rule(counter(3), 1).with_byzantine(silent()).check().assert_holds();
+        assert_ends_the_script(&rule(counter(3), 1).with_tcp(0).check());
+        assert_ends_the_script(&rule(counter(3), 1).with_byzantine(silent()).check());
         rule(counter(3), 9).with_tcp(0).check().assert_violates("small");
         rule(counter(3), 9).with_byzantine(silent()).check().assert_violates("small");
     }

@@ -139,8 +139,8 @@ fn a_campaign_warns_only_about_the_invariants_that_it_checks() {
     let scenario = Scenario::new("idle", Service, 3).invariant(linearizable()).invariant(any);
     for (only, warns) in [("linearizable", true), ("any", false)] {
         let campaign = Campaign { only: Some(only.to_string()), ..Campaign::new(1, 1) };
-        let notes = run_campaign(&scenario, &campaign).untested.concat();
-        assert_eq!(notes.contains("linearizable"), warns, "{notes}");
+        let verdict = run_campaign(&scenario, &campaign).verdict.to_string();
+        assert_eq!(verdict.contains("linearizable"), warns, "{verdict}");
     }
 }
 

@@ -12,6 +12,7 @@ mod plans;
 mod random_inputs;
 mod reach;
 mod rules;
+mod scripts;
 mod stalling;
 mod tail;
 mod waiting_clients;

@@ -4,6 +4,7 @@ mod assertions;
 mod early_timeouts;
 mod edits;
 mod election;
+mod environment;
 mod folder;
 pub mod half_fixes;
 mod peers;

@@ -107,14 +107,17 @@ fn a_search_that_could_not_contain_the_trace_is_no_proof() {
     // The bug moves to another node, so the trace no longer shows it.
     let moved = Tank { from_node: 1, ..buggy(3) };
     let folder = found(&tanks(buggy(3), 2, 3).explore());
-    // Too few requests, too few nodes, too shallow.
-    for small in
-        [tanks(moved.clone(), 2, 1), tanks(moved.clone(), 1, 3), tanks(moved, 2, 3).depth(2)]
-    {
+    // Too few requests, too few nodes.
+    for small in [tanks(moved.clone(), 2, 1), tanks(moved.clone(), 1, 3)] {
         small.explore().assert_holds();
         pin_panic(|| assert_fixed(&folder, std::slice::from_ref(&small)));
         assert_fixed(&folder, &[edited(small, |it| it.protocol = FIXED)]);
     }
+
+    // Too shallow, so that a search does not even send the last request.
+    let shallow = tanks(moved, 2, 3).depth(2);
+    assert!(matches!(shallow.explore().verdict, splitbrain::Verdict::Vacuous { .. }));
+    pin_panic(|| assert_fixed(&folder, &[shallow]));
 }
 
 #[test]

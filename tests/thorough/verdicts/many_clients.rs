@@ -1,6 +1,7 @@
 //! More clients than have ids are refused, and the largest number works.
 
 use splitbrain::explore::{ExploreOptions, Limits};
+use splitbrain::report::Missed;
 
 use super::*;
 
@@ -74,7 +75,14 @@ fn the_last_of_255_clients_sends_in_every_engine() {
         Vec::from_iter(searched.chain([scenario.simulate_using(&runs), check(&scenario)]))
     };
 
-    results(gate(255, 255)).iter().for_each(|checked| checked.assert_holds());
+    // The gate accepts only the last five clients, which keeps the searches small.
+    for checked in results(gate(255, 255)) {
+        let missed = checked.facts().missed.iter().filter_map(|miss| match miss {
+            Missed::Inputs { client, .. } => Some(client.0),
+            _ => None,
+        });
+        assert_eq!(Vec::from_iter(missed), Vec::from_iter(0..250), "{checked}");
+    }
     for checked in results(gate(255, 254)) {
         let last = checked.assert_violates("no-panic").steps.last().unwrap();
         assert_eq!(last.act, Act::Input { client: ClientId(254), input: 254 });

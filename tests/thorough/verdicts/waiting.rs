@@ -210,7 +210,7 @@ fn a_script_that_waiting_keeps_from_its_end_makes_the_check_vacuous() {
     let searched = searches().map(|options| silent.explore_using(&options));
     for checked in searched.into_iter().chain([check(&silent), sample(&silent, 20)]) {
         let Verdict::Vacuous { missing } = &checked.verdict else { panic!("{}", checked.verdict) };
-        assert!(missing[0].starts_with("request 3 of c0"), "{missing:?}");
+        assert!(missing[0].starts_with("the answer to request 2 of c0"), "{missing:?}");
     }
 
     // The last request needs no answer, and a refused one is not the fault of waiting.

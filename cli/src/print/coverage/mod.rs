@@ -104,6 +104,7 @@ mod tests {
         let report = ExploreReport {
             system,
             verdict: Verdict::Holds { covered: String::new() },
+            rows: Vec::new(),
             states: 1,
             transitions: 0,
             depth: 0,
@@ -121,6 +122,7 @@ mod tests {
             searched: SearchStats::default(),
             coverage,
             counterexamples: Vec::new(),
+            facts: Default::default(),
         };
         let mut page = Page::new(false);
         print(&mut page, &report, &[]);

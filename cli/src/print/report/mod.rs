@@ -12,8 +12,8 @@ use splitbrain::internal::escape_markup as escape;
 use splitbrain::report::SimulateReport;
 use splitbrain::simulate::TailRuns;
 use splitbrain::simulate::{Requests, Slice};
-use splitbrain_summary::{RunCounts, fault_kinds};
 
+use super::counts::{RunCounts, fault_kinds};
 use super::metrics::{format_micros, format_tenths, format_virtual_time, percentage};
 use super::simulate::{EXPLORATION_ONLY, describe_extent};
 use super::{count, describe_progress, quantity};

@@ -9,13 +9,12 @@ use std::process::ExitCode;
 
 use splitbrain::catalog::{AnyModel, Engine, Request};
 use splitbrain::engine::NoObserver;
-use splitbrain::internal::check::print::Printer;
-use splitbrain::internal::check::{CheckRequest, ModelCheck, ModelReport};
+use splitbrain::internal::check::print::{Page, Printer};
+use splitbrain::internal::check::{CheckRequest, ModelCheck, ModelReport, Overview, Summary};
 use splitbrain::internal::memory::cores;
 use splitbrain::report::{ExploreReport, SystemReport};
 use splitbrain::{Evidence, Omission, Verdict};
 use splitbrain_raft::RaftModel;
-use splitbrain_summary::{Overview, Page, Summary};
 
 const MODEL: &dyn AnyModel = &RaftModel;
 

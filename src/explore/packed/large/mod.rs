@@ -49,7 +49,7 @@ pub(crate) fn explore(
     reduce: bool,
     observer: &mut dyn Observer,
 ) -> Result<Exploration, ExploreError> {
-    scenario.validate()?;
+    scenario.check_settings()?;
     let obstacles = [
         (limits.reference, "the reference search keeps whole states"),
         (limits.fingerprint.is_some(), "--fingerprint keeps only fingerprints"),

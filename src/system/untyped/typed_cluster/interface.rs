@@ -40,6 +40,7 @@ impl<P: Protocol> Cluster for TypedCluster<'_, P> {
         let observations = &mut self.observations;
         Dispatcher::new(&self.scenario.protocol, goals, monitors, observations)
             .observe_events(me, &node, &self.out);
+        self.unchanged.update(&self.monitors);
         self.world.nodes.push(Shared::new(node).into_owned());
         self.refine(|refinement, out, run| refinement.on_start(me, out, run));
         self.out.marks.clear();

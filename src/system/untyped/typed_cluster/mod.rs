@@ -11,20 +11,20 @@ mod steps;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use crate::protocol::node::Knockout;
-use crate::protocol::{Act, Chooser, ClientId, NodeId, Outbox, Protocol, Span, Step, World};
+use crate::protocol::{
+    Act, Chooser, ClientId, NodeId, Outbox, Protocol, Span, Step, TimerOrder, World,
+};
 use crate::scenario::audit::RunAudit;
 use crate::scenario::invariant::Goal;
-use crate::scenario::recovery::OrderUse;
 use crate::scenario::{MonitorState, Scenario};
 use crate::system::checks::Checks;
 use crate::system::refinement::simulation::RunRefinement;
 use crate::system::search_state::initial_monitors;
-use crate::system::timer_order::TimerOrder;
 use crate::system::untyped::AnyScenario;
 use crate::system::untyped::numbered_cluster::{Cluster, ClusterFactory, Listener, RecordLevel};
+use crate::system::untyped::scenario::typed_scenario;
 use crate::system::untyped::timer_ids::{TimerIds, TimerLog, TimerUse};
 use crate::system::{CheckScope, Observations, UnchangedMonitors};
-use crate::util::lists::map_vec;
 use crate::util::random::{Purpose, stream};
 
 use slots::Slots;
@@ -45,11 +45,11 @@ pub(super) struct TypedClusterFactory<P: Protocol> {
 
 impl<P: Protocol> TypedClusterFactory<P> {
     pub(super) fn new(
-        original: &Scenario<P>,
+        declared: &Scenario<P>,
         erased: &AnyScenario,
         knockout: Option<Knockout>,
     ) -> Self {
-        let scenario = typed(original, erased);
+        let scenario = typed_scenario(erased, declared);
         TypedClusterFactory {
             goals: scenario.goals.iter().chain(&scenario.simulation.progress).cloned().collect(),
             unchanged: UnchangedMonitors::initial(&scenario),
@@ -146,7 +146,7 @@ impl<'a, P: Protocol> TypedCluster<'a, P> {
         out.choices.common = seed.wrapping_add(run % 65_521);
         scenario.constrain(&mut out);
         out.knockout = *knockout;
-        out.choices.forgets_machines = scenario.forgets_machines;
+        out.choices.forgets_machines = scenario.variant.forgets_machines;
         TypedCluster {
             scenario,
             only,
@@ -159,11 +159,8 @@ impl<'a, P: Protocol> TypedCluster<'a, P> {
             out,
             messages: Slots::new(),
             timers: scenario.node_ids().map(|_| TimerIds::new()).collect(),
-            orders: vec![
-                TimerOrder::new(OrderUse::Observed);
-                if *tracks_order { scenario.nodes } else { 0 }
-            ]
-            .into(),
+            orders: vec![TimerOrder::observed(); if *tracks_order { scenario.nodes } else { 0 }]
+                .into(),
             timer_log: factory.logs_timers.then_some(timer_log),
             input: None,
             goals,
@@ -194,24 +191,4 @@ impl<'a, P: Protocol> TypedCluster<'a, P> {
             listener,
         }
     }
-}
-
-/// Applies the changes in a type-erased scenario to the typed one. Engines shrink scenarios and
-/// extend their timeouts.
-pub(super) fn typed<P: Protocol>(original: &Scenario<P>, erased: &AnyScenario) -> Scenario<P> {
-    let mut typed = original.clone();
-    typed.nodes = erased.nodes;
-    typed.links = erased.links;
-    typed.clocks = erased.clocks.clone();
-    typed.may_crash = erased.may_crash.clone();
-    typed.may_stay_down = erased.may_stay_down;
-    typed.faults = erased.faults;
-    typed.forgets_machines = erased.forgets_machines;
-    typed.scripts = map_vec(&erased.scripts, super::scenario::typed_script);
-    typed.invariants.retain(|original| erased.find_invariant(original.name).is_some());
-    typed.goals.retain(|original| erased.goals.iter().any(|goal| goal.name == original.name));
-    typed.lost_only_when_down = erased.lost_only_when_down;
-    typed.simulation.recovery_phase = erased.simulation.recovery_phase;
-    typed.simulation.progress.take_if(|_| erased.simulation.progress.is_none());
-    typed
 }

@@ -9,9 +9,9 @@ use crate::scenario::invariant::GoalCondition;
 use crate::scenario::rules::To;
 use crate::system::refinement::simulation::{RunParts, RunRefinement};
 use crate::system::search_state::violations_of;
-use crate::system::untyped::AnyWorld;
 use crate::system::untyped::numbered_cluster::{DynHash, RecordLevel, StepOutput, StepResult};
 use crate::system::untyped::scenario::untyped_world;
+use crate::system::untyped::{AnyWorld, Value};
 use crate::system::{CheckScope, Dispatcher};
 use crate::util::lists::{map_vec, move_each};
 
@@ -186,7 +186,7 @@ impl<'a, P: Protocol> TypedCluster<'a, P> {
         if !self.orders.is_empty() {
             let is_up = self.world.nodes[me.index()].up;
             if !is_up || !self.out.timers.is_empty() {
-                self.orders[me.index()].update(self.scenario, is_up, &self.out);
+                self.scenario.update_order(&mut self.orders[me.index()], is_up, &self.out);
             }
         }
         if !self.out.timers.is_empty() {
@@ -207,7 +207,7 @@ impl<'a, P: Protocol> TypedCluster<'a, P> {
     pub(super) fn untyped(&self, world: &World<P>) -> AnyWorld {
         let mut world = untyped_world(world, &self.out.choices.lives);
         for (node, order) in world.nodes.iter_mut().zip(&self.orders) {
-            node.make_mut().state.order = Some(Arc::new(order.untyped()));
+            node.make_mut().state.order = Some(Arc::new(order.map(Value::of)));
         }
         world
     }

@@ -240,7 +240,7 @@ fn check(scenario: &Scenario<Random>, variation: &Variation) -> Option<Vec<(&'st
     let rules = reduced.reduction();
     let stats = &reduced.searched;
     Some(vec![
-        ("reduced", stats.facts.is_reduced()),
+        ("reduced", reduced.facts.is_reduced()),
         ("lazy", matches!(rules, Some(Reduction::Applied { without_lazy: None, .. }))),
         ("unordered", matches!(rules, Some(Reduction::Applied { as_set_links: true, .. }))),
         ("symmetric", matches!(stats.symmetry, Symmetry::Found { .. })),

@@ -9,6 +9,7 @@ mod failure_laws;
 mod features;
 mod laws;
 mod reason_law;
+mod row_laws;
 mod tables;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,7 +18,7 @@ use brute_force::Outcome;
 use splitbrain::engine::{Replay, replay};
 use splitbrain::explain::{StepKind, render};
 use splitbrain::explore::{Exploration, Limits, Symmetry};
-use splitbrain::report::{Note, RecoveryBound};
+use splitbrain::report::{Missed, Note, RecoveryBound};
 use splitbrain::{Verdict, Violation};
 use tables::{Case, Property, Tables};
 use test_support::compare::recovery::{ends_in_loop, explore_and_compare};
@@ -115,18 +116,27 @@ fn assert_agrees(
 ) -> &'static str {
     let text =
         format!("case {number}: expected {expected:?}, found {}\n{case:?}", explored.verdict);
-    match (&explored.verdict, expected) {
+    // The brute force does not ask whether each fault can occur. `row_laws` does.
+    let missed = &explored.facts.missed;
+    let lacks_only_fault = matches!(explored.verdict, Verdict::Vacuous { .. })
+        && *expected != Outcome::Vacuous
+        && !missed.is_empty()
+        && missed.iter().all(|miss| matches!(miss, Missed::Fault(_)));
+    let holds = Verdict::Holds { covered: String::new() };
+    let verdict = if lacks_only_fault { &holds } else { &explored.verdict };
+
+    match (verdict, expected) {
         (Verdict::Holds { covered }, Outcome::Within(_) | Outcome::Stable)
             if !case.cannot_lose() =>
         {
-            let (_, bound) = explored.searched.facts.recovery[0];
+            let (_, bound) = explored.facts.recovery[0];
             match bound {
                 RecoveryBound::Timeouts { max, .. } => {
                     assert_eq!(Outcome::Within(max), *expected, "{text}")
                 }
                 _ => assert_eq!(Outcome::Stable, *expected, "{text}"),
             }
-            assert!(covered.contains(&bound.to_string()), "{text}");
+            assert!(lacks_only_fault || covered.contains(&bound.to_string()), "{text}");
             "holds"
         }
         (Verdict::Violated { reason, .. }, Outcome::Never { ends, loops }) => {
@@ -160,8 +170,8 @@ fn assert_agrees(
             Verdict::Holds { .. } | Verdict::Inconclusive { .. },
             Outcome::Never { .. } | Outcome::Unknown,
         ) if !case.is_timed => {
-            let is_noted = explored.searched.facts.notes.contains(&Note::ReliesOnDelays("well"));
-            assert_eq!(is_noted, explored.verdict.holds(), "{text}");
+            let is_noted = explored.facts.notes.contains(&Note::ReliesOnDelays("well"));
+            assert_eq!(is_noted, verdict.holds(), "{text}");
             let timed = Case { is_timed: true, ..case.clone() };
             assert_agrees(number, &timed, explored, &timed.decide())
         }

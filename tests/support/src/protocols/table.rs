@@ -170,7 +170,7 @@ pub fn scenarios() -> impl Strategy<Value = Scenario<Table>> {
         |(crashes, restarts, wipes, drops, duplicates)| Faults {
             crashes,
             restarts,
-            wipes,
+            wipes: wipes.min(crashes),
             drops,
             duplicates,
         },

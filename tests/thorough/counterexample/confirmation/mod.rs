@@ -1,5 +1,6 @@
 //! A failure is a failure of the user's scenario, and its file records what it depends on.
 
+mod constraints;
 mod fixes;
 mod protocols;
 mod regressions;

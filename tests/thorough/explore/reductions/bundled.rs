@@ -27,7 +27,7 @@ fn compare_bundled(max_states: usize) -> u32 {
                 if explored.is_none() {
                     skipped.add(format!("{} {}", model.name(), info.name));
                 }
-                if !explored.is_some_and(|explored| explored.searched.facts.is_reduced()) {
+                if !explored.is_some_and(|explored| explored.facts.is_reduced()) {
                     break;
                 }
                 reduced.fetch_add(1, Ordering::Relaxed);

@@ -86,7 +86,7 @@ fn below(limit: u32) -> Invariant<Ring> {
 /// Returns the exit code of both searches, and whether the second was reduced.
 fn check(scenario: &Scenario<Ring>) -> (u8, bool) {
     let explored = compare(scenario, &Seen::default(), &limits(true, 1), 500_000).unwrap();
-    (explored.verdict.exit_code(), explored.searched.facts.is_reduced())
+    (explored.verdict.exit_code(), explored.facts.is_reduced())
 }
 
 #[test]
@@ -166,7 +166,7 @@ fn no_step_is_lazy_if_several_nodes_are_read() {
 #[test]
 fn a_nondeterministic_step_is_not_silent() {
     let explored = search(&ring(Ring::Impure, Links::Set), &Limits::default(), true);
-    assert!(explored.searched.facts.is_reduced());
+    assert!(explored.facts.is_reduced());
     assert_eq!(
         (&*explored.found[0].invariant, explored.found[0].trace.len()),
         ("deterministic", 5)
@@ -220,10 +220,7 @@ fn whatever_reads_messages_or_counts_steps_gets_the_full_search() {
         base().invariant(Invariant::converges("any", "Any.", 5.s(), |_, _| Ok(()))),
         base().invariant(recovers.clone()),
     ] {
-        assert!(
-            !search(&scenario, &Limits::default(), true).searched.facts.is_reduced(),
-            "{scenario:?}"
-        );
+        assert!(!search(&scenario, &Limits::default(), true).facts.is_reduced(), "{scenario:?}");
     }
     let is_reduced = |options: ExploreOptions, scenario: Scenario<Ring>| {
         let explored = options.all_invariants().explore(&scenario, &mut NoObserver).unwrap();

@@ -5,23 +5,23 @@ use splitbrain::simulate::Tally;
 
 /// The numbers of runs in a simulation.
 #[derive(Clone, Copy)]
-pub struct RunCounts {
+pub(crate) struct RunCounts {
     /// The requested number, if the campaign is limited by runs.
-    pub requested: Option<u64>,
+    pub(crate) requested: Option<u64>,
     /// The number of timed runs.
-    pub timed: u64,
+    pub(crate) timed: u64,
     /// The number of paced runs.
-    pub paced: u64,
+    pub(crate) paced: u64,
 }
 
 impl RunCounts {
     /// Returns the mean of `total` over all runs, in tenths.
-    pub fn tenths_per_run(self, total: u64) -> u64 {
+    pub(crate) fn tenths_per_run(self, total: u64) -> u64 {
         (total * 10).checked_div(self.timed + self.paced).unwrap_or(0)
     }
 
     /// Returns a description such as `7 of 100 runs and 30 paced runs`.
-    pub fn describe(self) -> String {
+    pub(crate) fn describe(self) -> String {
         let requested = |completed, noun| match self.requested.filter(|target| *target != completed)
         {
             None => quantity(completed, noun),
@@ -38,7 +38,7 @@ impl RunCounts {
 }
 
 /// Returns the count of each kind of fault, with its singular and plural names.
-pub fn fault_kinds(tally: &Tally) -> Vec<(u64, &'static str, &'static str)> {
+pub(crate) fn fault_kinds(tally: &Tally) -> Vec<(u64, &'static str, &'static str)> {
     // No `..`, so that a new field is a compile error here.
     let Tally {
         steps: _,

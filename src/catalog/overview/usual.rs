@@ -1,14 +1,14 @@
 //! The bounds that most checks of a model share, so that each check takes one line.
 
-use splitbrain::catalog::Engine;
-use splitbrain::internal::check::print::{BriefBound, abbreviate_bounds};
-use splitbrain::report::{Assumption, SystemReport};
+use crate::check::Engine;
+use crate::check::print::{BriefBound, abbreviate_bounds};
+use crate::report::{Assumption, SystemReport};
 
 /// The bounds of most checks by one engine. A check states only those in which it differs.
-pub(crate) struct UsualBounds(Vec<BriefBound>);
+pub(super) struct UsualBounds(Vec<BriefBound>);
 
 impl UsualBounds {
-    pub(crate) fn new(checks: &[(SystemReport, Engine, Vec<Assumption>)], simulated: bool) -> Self {
+    pub(super) fn new(checks: &[(SystemReport, Engine, Vec<Assumption>)], simulated: bool) -> Self {
         let checks = checks.iter().filter(|check| (check.1 == Engine::Simulate) == simulated);
         let all = Vec::from_iter(checks.map(|(.., bounds)| abbreviate_bounds(bounds)));
 
@@ -24,12 +24,12 @@ impl UsualBounds {
         UsualBounds(usual)
     }
 
-    pub(crate) fn describe(&self) -> Vec<String> {
+    pub(super) fn describe(&self) -> Vec<String> {
         self.0.iter().map(|bound| bound.text.clone()).collect()
     }
 
     /// Describes the bounds of a check that are not the usual ones.
-    pub(crate) fn differences(&self, bounds: &[Assumption]) -> Vec<String> {
+    pub(super) fn differences(&self, bounds: &[Assumption]) -> Vec<String> {
         let own = abbreviate_bounds(bounds).into_iter().filter(|bound| !self.0.contains(bound));
         own.map(|bound| bound.text).collect()
     }

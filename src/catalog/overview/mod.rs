@@ -1,14 +1,15 @@
 //! The output of `check` for a model with many scenarios: a line for each check that holds, with the
 //! bounds that are its own. The bounds that checks share, and their notes, follow once per model.
 
-use splitbrain::catalog::Engine;
-use splitbrain::internal::check::ModelReport;
-use splitbrain::internal::check::print::Printer;
-use splitbrain::internal::columns;
-use splitbrain::report::{Assumption, Note, SystemReport};
+mod usual;
 
-use crate::usual::UsualBounds;
-use crate::{Page, Tone, quantity};
+use crate::catalog::check::ModelReport;
+use crate::check::Engine;
+use crate::check::print::{Page, Printer, Tone};
+use crate::report::{Assumption, Note, SystemReport};
+use crate::util::columns;
+use crate::util::words::quantity;
+use usual::UsualBounds;
 
 /// The most checks whose passes are short enough to print whole.
 const MAX_WHOLE: usize = 3;
@@ -45,12 +46,11 @@ impl Summary {
                     format!("{}{added} (seed {})", quantity(report.runs, "run"), report.seed);
                 (&report.system, &report.verdict, facts, size)
             }
-            _ => return None,
+            ModelReport::Unfinished(_) => return None,
         };
 
         let printer = Printer::new(verdict, facts, false);
-        let sampled = |name| Note::Other(format!("`{name}` is only sampled"));
-        let mut notes = Vec::from_iter(printer.sampled_by_search().into_iter().map(sampled));
+        let mut notes = Vec::from_iter(printer.remarks_on_rows().into_iter().map(Note::Other));
         notes.extend(printer.visible_notes().into_iter().cloned());
         verdict.holds().then(|| Summary {
             system: system.clone(),
@@ -65,15 +65,6 @@ impl Summary {
     /// Adds warnings.
     pub fn warn(&mut self, warnings: Vec<String>) {
         self.warnings.extend(warnings);
-    }
-
-    /// Returns whether this is an exploration in which the monitor of an invariant recorded something.
-    fn exercises(&self, invariant: &str) -> bool {
-        let is_idle =
-            |gap: &Note| matches!(gap, Note::IdleMonitors(names) if names.contains(&invariant));
-        !self.simulated
-            && self.system.invariants.iter().any(|(name, ..)| name == invariant)
-            && !self.notes.iter().any(is_idle)
     }
 }
 
@@ -174,7 +165,7 @@ impl Overview {
 
         let mut remarks: Vec<(Row, Vec<usize>)> = Vec::new();
         for (index, check) in self.passed.iter().enumerate() {
-            let notes = check.notes.iter().filter(|note| !self.covers(note)).map(row);
+            let notes = check.notes.iter().map(row);
             for remark in notes.chain(check.warnings.iter().map(|it| ("warning", it.clone()))) {
                 match remarks.iter_mut().find(|(known, _)| *known == remark) {
                     Some((_, checks)) if checks.contains(&index) => {}
@@ -204,12 +195,6 @@ impl Overview {
                 page.list(std::mem::take(&mut label), &bounds, " · ");
             }
         }
-    }
-
-    /// Returns whether a note is about what other checks of the model have tested.
-    fn covers(&self, note: &Note) -> bool {
-        let Note::IdleMonitors(names) = note else { return false };
-        names.iter().all(|name| self.passed.iter().any(|check| check.exercises(name)))
     }
 
     /// Names the checks with these indices, which are in ascending order.

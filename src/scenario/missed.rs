@@ -1,0 +1,244 @@
+//! What a scenario declares must occur. This says what has not, and when that makes a check vacuous.
+#![allow(missing_docs, reason = "each variant describes its fields")]
+
+use std::fmt;
+
+use serde::{Serialize, Serializer};
+
+use crate::protocol::{ClientId, Protocol};
+use crate::scenario::{Faults, Scenario};
+
+/// The most inputs whose values a message shows.
+const MAX_INPUTS: usize = 5;
+
+/// Something that a scenario declares, and that never occurred in a search or a simulation.
+///
+/// It is displayed as the object of "never reached", and serialized as that text.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Missed {
+    /// The goal with this name.
+    Goal(&'static str),
+    /// A kind of fault that the budget allows.
+    Fault(BudgetedFault),
+    /// These `inputs` of a client's script, which begin at the index `first`. If a search has missed
+    /// them, `is_guarded` is whether a node would have accepted the first one but for an input guard.
+    #[non_exhaustive]
+    Inputs { client: ClientId, first: usize, inputs: Vec<String>, is_guarded: bool },
+    /// The answer that a client awaits after the request with this `number`, which counts from 0.
+    #[non_exhaustive]
+    Answer { client: ClientId, number: usize },
+    /// An answer to any client that waits for one.
+    AnyAnswer,
+    /// What a property is about.
+    #[non_exhaustive]
+    Subject { property: &'static str, subject: Subject },
+    /// Anything else that a pass needs, in words: a waypoint, a quiescent state or a single step.
+    Other(String),
+}
+
+/// A kind of fault that [`Faults`] counts.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[non_exhaustive]
+pub enum BudgetedFault {
+    Crash,
+    Restart,
+    Wipe,
+    Drop,
+    Duplicate,
+}
+
+impl Faults {
+    /// Returns the kinds of fault that this budget allows.
+    pub(crate) fn kinds(self) -> impl Iterator<Item = BudgetedFault> {
+        let Faults { crashes, restarts, wipes, drops, duplicates } = self;
+        let counts = [
+            (BudgetedFault::Crash, crashes),
+            (BudgetedFault::Restart, restarts),
+            (BudgetedFault::Wipe, wipes),
+            (BudgetedFault::Drop, drops),
+            (BudgetedFault::Duplicate, duplicates),
+        ];
+        counts.into_iter().filter(|(_, count)| *count > 0).map(|(kind, _)| kind)
+    }
+}
+
+/// What must occur before a property can fail. An invariant on states has no subject.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Subject {
+    /// Any [observation](crate::Observed), for a monitor of your own.
+    Observation,
+    /// An observation that the monitor records, for the [ready-made ones](crate::properties).
+    Record,
+    /// A completed operation, for a monitor that checks linearizability.
+    Operation,
+    /// An obligation, for [`responds`](crate::Invariant::responds).
+    Obligation,
+    /// A step that changes the abstract state, for a refinement.
+    AbstractStep,
+}
+
+/// How much of a scenario a method has seen, and so what a miss means.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Seen {
+    /// A search has ended, so what it has missed cannot happen within the bounds.
+    Everything,
+    /// Other runs may have what these have missed.
+    Sample,
+    /// The scenario is a copy that the check has made. Only the user's own must live up to its declarations.
+    Copy,
+}
+
+impl<P: Protocol> Scenario<P> {
+    /// Returns the misses that make a check of the property `only`, or of all, vacuous. The others are
+    /// warnings.
+    pub(crate) fn decisive<'m>(
+        &self,
+        missed: &'m [Missed],
+        seen: Seen,
+        only: Option<&str>,
+    ) -> Vec<&'m Missed> {
+        let mut with_subject = self.invariants.iter().filter(|invariant| {
+            invariant.subject().is_some() && only.is_none_or(|only| only == invariant.name)
+        });
+        let is_all_idle = with_subject
+            .all(|invariant| missed.iter().any(|miss| miss.is_subject_of(invariant.name)));
+
+        let is_decisive = |miss: &&Missed| match miss {
+            _ if miss.is_needed_by_copies() => true,
+            _ if seen == Seen::Copy => false,
+            Missed::Subject { .. } => is_all_idle,
+            Missed::AnyAnswer => true,
+            // The user has not written the scripts that stand in for a strategy.
+            Missed::Inputs { is_guarded, .. } => {
+                seen == Seen::Everything && !is_guarded && !self.has_sampled_scripts
+            }
+            _ => seen == Seen::Everything,
+        };
+        missed.iter().filter(is_decisive).collect()
+    }
+
+    /// Returns the other misses.
+    pub(crate) fn indecisive(
+        &self,
+        missed: &[Missed],
+        seen: Seen,
+        only: Option<&str>,
+    ) -> Vec<Missed> {
+        let decisive = self.decisive(missed, seen, only);
+        missed.iter().filter(|miss| !decisive.contains(miss)).cloned().collect()
+    }
+}
+
+impl Missed {
+    /// Whether it rules out a pass even in a narrower or altered copy of the scenario.
+    pub(crate) fn is_needed_by_copies(&self) -> bool {
+        match self {
+            Missed::Goal(_) | Missed::Answer { .. } | Missed::Other(_) => true,
+            Missed::Subject { subject, .. } => {
+                matches!(subject, Subject::Obligation | Subject::AbstractStep)
+            }
+            Missed::Fault(_) | Missed::Inputs { .. } | Missed::AnyAnswer => false,
+        }
+    }
+
+    pub(crate) fn is_subject_of(&self, name: &str) -> bool {
+        matches!(self, Missed::Subject { property, .. } if *property == name)
+    }
+
+    /// Whether a method that has missed this has also missed `other`.
+    pub(crate) fn includes(&self, other: &Missed) -> bool {
+        match (self, other) {
+            (
+                Missed::Inputs { client, first, .. },
+                Missed::Inputs { client: other_client, first: other_first, .. },
+            ) => client == other_client && first <= other_first,
+            _ => self == other,
+        }
+    }
+
+    pub(crate) fn to_warning(&self) -> String {
+        format!("never reached {self}")
+    }
+
+    /// Says what usually causes it, unless its own text does.
+    pub(crate) fn advice(&self) -> Option<&'static str> {
+        Some(match self {
+            Missed::Fault(BudgetedFault::Crash) => "a crash needs a node that `may_crash`",
+            Missed::Fault(BudgetedFault::Restart | BudgetedFault::Wipe) => {
+                "a node restarts only after a crash"
+            }
+            Missed::Fault(BudgetedFault::Drop | BudgetedFault::Duplicate) => {
+                "a fault of the network needs a message in flight"
+            }
+            Missed::Inputs { is_guarded: true, .. } => {
+                "an input guard always holds that request back"
+            }
+            Missed::Inputs { .. } => {
+                "a client sends its requests in order, each once a node `accepts` it"
+            }
+            Missed::AnyAnswer => {
+                "an answer must name its client, and the number of its request, counted from 0"
+            }
+            Missed::Subject { subject: Subject::Observation | Subject::Record, .. } => {
+                "a monitor sees only inputs, crashes, restarts and the events that a handler emits"
+            }
+            Missed::Subject { subject: Subject::Operation, .. } => {
+                "an operation needs an `invoke`, and a `respond` for the same client"
+            }
+            Missed::Goal(_) | Missed::Answer { .. } | Missed::Subject { .. } | Missed::Other(_) => {
+                return None;
+            }
+        })
+    }
+}
+
+impl fmt::Display for Missed {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Missed::Goal(name) => f.write_str(name),
+            Missed::Fault(fault) => f.write_str(match fault {
+                BudgetedFault::Crash => "a crash",
+                BudgetedFault::Restart => "a restart",
+                BudgetedFault::Wipe => "a wiped disk",
+                BudgetedFault::Drop => "a dropped message",
+                BudgetedFault::Duplicate => "a duplicated message",
+            }),
+
+            Missed::Inputs { client, first, inputs, .. } => {
+                match inputs.len() {
+                    1 => write!(f, "request {}", first + 1)?,
+                    count => write!(f, "requests {} to {}", first + 1, first + count)?,
+                }
+                let more = if inputs.len() > MAX_INPUTS { ", …" } else { "" };
+                let shown = inputs[..inputs.len().min(MAX_INPUTS)].join(", ");
+                write!(f, " of {client} (`{shown}{more}`)")
+            }
+            Missed::Answer { client, number } => write!(
+                f,
+                "the answer to request {} of {client}: in no run did `Protocol::awaited_answers` \
+                 return `({client}, {number})`",
+                number + 1
+            ),
+            Missed::AnyAnswer => f.write_str("an answer to a client that waits for one"),
+
+            Missed::Subject { property, subject } => match subject {
+                Subject::Observation => write!(f, "anything that `{property}` observes"),
+                Subject::Record => write!(f, "an event that `{property}` is about"),
+                Subject::Operation => write!(f, "a completed operation for `{property}`"),
+                Subject::Obligation => write!(f, "a step that opens an obligation of `{property}`"),
+                Subject::AbstractStep => {
+                    write!(f, "a step that changes the abstract state of `{property}`")
+                }
+            },
+            Missed::Other(text) => f.write_str(text),
+        }
+    }
+}
+
+impl Serialize for Missed {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(self)
+    }
+}
