@@ -3,3 +3,7 @@
 #
 # Each paragraph is one break. Its `Upgrade:` line must be in docs/upgrading.md, in the first
 # section there. Its edits do what that line tells a user to do.
+
+# Nothing happens in the example of `properties::convergence` that `remembers` could observe.
+# Upgrade: Make it occur, or remove it from that scenario.
+s/\n[^\n]*\.invariant\(convergence::remembers\(\|replica: &Replica\| replica\.1\.clone\(\)\)\);/;/

@@ -5,7 +5,7 @@ use crate::scenario::facts::{FurthestRun, quote_all};
 use crate::scenario::missed::Missed;
 use crate::scenario::verdict::{Omission, Verdict};
 use crate::util::lists::without_repeats;
-use crate::util::words::to_strings;
+use crate::util::words::{list_some, to_strings};
 
 impl CheckReport {
     /// Puts the most specific reason for the verdict first. That a search has not ended comes last,
@@ -132,7 +132,7 @@ impl CheckReport {
             _ => clauses.push(format!("the goals {names} were never reached")),
         }
         if !others.is_empty() {
-            clauses.push(format!("the check never reached {}", others.join(", ")));
+            clauses.push(format!("the check never reached {}", list_some(&others)));
         }
         clauses.join("; ")
     }

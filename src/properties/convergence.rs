@@ -12,7 +12,8 @@
 //! use splitbrain::properties::convergence::{self, Convergence};
 //! use splitbrain::*;
 //!
-//! /// A replica has the greatest number that was written, and all those that it has seen.
+//! /// A replica has the greatest number that was written, and all those that it has seen. It emits
+//! /// an event after each merge, so that `remembers` compares its states.
 //! #[data(Saved)]
 //! struct Greatest;
 //! type Replica = (u8, BTreeSet<u8>);
@@ -21,15 +22,16 @@
 //! #     type Message = Replica;
 //! #     type Timer = Nothing;
 //! #     type Input = Nothing;
-//! #     type Event = Nothing;
+//! #     type Event = ();
 //! #     fn start(&self, out: &mut Outbox<Self>) -> Replica {
 //! #         let replica = (out.me().0, BTreeSet::from([out.me().0]));
 //! #         out.broadcast(replica.clone());
 //! #         replica
 //! #     }
-//! #     fn on_message(&self, me: &mut Replica, _: NodeId, other: Replica, _: &mut Outbox<Self>) {
+//! #     fn on_message(&self, me: &mut Replica, _: NodeId, other: Replica, out: &mut Outbox<Self>) {
 //! #         me.0 = me.0.max(other.0);
 //! #         me.1.extend(other.1);
+//! #         out.emit(());
 //! #     }
 //! # }
 //!

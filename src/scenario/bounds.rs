@@ -160,6 +160,7 @@ impl fmt::Display for Assumption {
             Self::LostOnlyWhenDown => {
                 f.write_str("assuming messages are lost only at nodes that are down")
             }
+            Self::MayCrash(nodes) if nodes.is_empty() => f.write_str("no node may crash"),
             Self::MayCrash(nodes) => write!(f, "only {} may crash", nodes.join(", ")),
             Self::MayStayDown(nodes) => {
                 let one_of = if nodes.len() > 1 { "one of " } else { "" };

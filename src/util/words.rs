@@ -35,6 +35,14 @@ pub(crate) fn to_strings(items: &[impl ToString]) -> Vec<String> {
     items.iter().map(ToString::to_string).collect()
 }
 
+/// Joins the first few items with commas, and counts the others.
+pub(crate) fn list_some(items: &[impl ToString]) -> String {
+    const MAX_LISTED: usize = 8;
+    let (listed, others) = items.split_at(items.len().min(MAX_LISTED));
+    let listed = to_strings(listed).join(", ");
+    if others.is_empty() { listed } else { format!("{listed}, and {} more", others.len()) }
+}
+
 /// Returns what the message of an error in the TOML `text` leaves out, as a suffix for it.
 #[inline]
 pub fn toml_advice(text: &str, error: &toml::de::Error) -> String {

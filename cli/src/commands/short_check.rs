@@ -10,12 +10,13 @@ use crate::arguments::SaveFlags;
 use crate::print::{Page, Printer, Tone, counterexample};
 use crate::session::{CliError, Session, exit};
 
-/// Saves the counterexample, and formats the report.
+/// Saves the counterexample, and formats the report with the `warnings` on the command's flags.
 pub(super) fn save_and_format(
     session: &mut Session<'_>,
     model: &dyn AnyModel,
     request: &Request,
     (system, found): &(SystemReport, CounterexampleReport),
+    warnings: &[String],
     save_flags: &SaveFlags,
 ) -> Result<CheckOutput, CliError> {
     let name = file_name(model.name(), &request.scenario, &found.invariant);
@@ -30,6 +31,7 @@ pub(super) fn save_and_format(
     page.fit(style.width);
     page.headline(Tone::Bad, &format!("✗ {}, in a short check: violated", title(model, request)));
     Printer::new(&verdict, &Facts::default(), false).reasons(&mut page);
+    warnings.iter().for_each(|warning| page.row("warning", warning));
     counterexample::expected(&mut page, found, &style);
     counterexample::size(&mut page, found, None, &system.bounds);
     counterexample::diagram(&mut page, found, &style);
@@ -41,5 +43,8 @@ pub(super) fn save_and_format(
     value["exit_code"] = json!(exit::VIOLATED);
     value["counterexamples"] = json!([found]);
     value["counterexamples"][0]["saved"] = json!(saved);
+    if !warnings.is_empty() {
+        value["warnings"] = json!(warnings);
+    }
     Ok(CheckOutput { page, value, code: exit::VIOLATED, save_error })
 }

@@ -126,8 +126,11 @@ pub(super) fn simulate_scenario(
         let found = model.simulation_warnings(&request, &made, &mut watcher);
         if let Some(found) = found.violation(&watcher) {
             drop(watcher);
-            let output = short_check::save_and_format(session, model, &request, &found, save_flags);
-            return output?.print(session);
+            let ignored = warnings::ignored_parameters(model, &request);
+            return short_check::save_and_format(
+                session, model, &request, &found, &ignored, save_flags,
+            )?
+            .print(session);
         }
         short.add(model, &request, found, save_flags);
     }

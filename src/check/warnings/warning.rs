@@ -15,7 +15,7 @@ use crate::system::untyped::AnyScenario;
 use crate::util::errors::ParseError;
 use crate::util::lists::{distinct, without_repeats};
 use crate::util::names::choose_among;
-use crate::util::words::to_strings;
+use crate::util::words::list_some;
 
 /// The kind of a [`Warning`]. Each has a [name](WarningKind::name), by which it can be
 /// [allowed](crate::testing::CheckOptions::allow).
@@ -121,7 +121,7 @@ impl Warning {
         if missed.is_empty() {
             return None;
         }
-        let message = format!("the check never reached {}", to_strings(missed).join(", "));
+        let message = format!("the check never reached {}", list_some(missed));
         let advice = without_repeats(missed.iter().filter_map(Missed::advice)).join("; ");
         Some(Warning::new(WarningKind::Unexercised, message, advice))
     }

@@ -115,13 +115,7 @@ proptest! {
         prop_assert_eq!(before.map(summary), after.map(summary), "the change is harmless");
         prop_assert!(passes(&changed).is_err(), "the bug is still there");
 
-        // A random scenario may declare what cannot occur, such as a restart without a crash.
-        let repaired = without_the_bug(changed);
-        if let Err(message) = passes(&repaired) {
-            let message = message.expect("a text");
-            let verdict = repaired.explore().verdict;
-            prop_assert!(matches!(verdict, splitbrain::Verdict::Vacuous { .. }), "{}", message);
-            prop_assert!(message.contains("vacuous: never reached"), "{}", message);
-        }
+        let result = passes(&without_the_bug(changed));
+        prop_assert!(result.is_ok(), "{:?}", result);
     }
 }

@@ -231,8 +231,11 @@ fn a_partial_check_of_determinism_is_noted() {
 #[test]
 fn the_responses_that_a_monitor_ignores_are_noted() {
     let monitor = vec![LinearizableRequests::<Counter>::default()];
-    let scenario =
-        sender().invariant(Invariant::history("linear", "It is.", monitor, |_, _| Ok(())));
+    // A check that exercises no monitor at all is vacuous, and has no such notes.
+    let scenario = sender()
+        .client([(To::Node(NodeId(0)), None)])
+        .invariant(Invariant::history("watched", "It is.", (), |(), _| Ok(())))
+        .invariant(Invariant::history("linear", "It is.", monitor, |_, _| Ok(())));
     pin(&explored_notes(&scenario));
 }
 

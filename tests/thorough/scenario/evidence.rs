@@ -135,28 +135,24 @@ fn a_check_without_a_goal_warns_about_what_it_may_have_missed() {
 }
 
 #[test]
-fn a_monitor_that_recorded_nothing_is_reported() {
+fn a_monitor_is_exercised_by_any_observation() {
     let fired = |fired: &mut u8, observed: &Observed<'_, Puppet>| {
         *fired += u8::from(matches!(observed, Observed::Event { event: Note::Fired(_), .. }));
         Ok(())
     };
-    let scenario = puppets().goal(trivial_goal()).invariant(Invariant::history(
-        "fires",
-        "Timers fire.",
-        0,
-        fired,
-    ));
-    let expected = explored(&scenario, false).untested;
-    pin_lines(&expected);
-    assert_eq!(explored(&scenario, true).untested, expected);
-    let campaign = Campaign::new(20, 1);
-    let simulated = run_campaign(&scenario, &campaign);
-    assert_eq!(simulated.untested, expected);
-    let with_a_timer = scenario.client([(To::Node(A), Order::Set(1))]);
-    assert_eq!(explored(&with_a_timer, false).untested, [""; 0]);
-    assert_eq!(explored(&with_a_timer, true).untested, [""; 0]);
-    let simulated = run_campaign(&with_a_timer, &campaign);
-    assert_eq!(simulated.untested, [""; 0]);
+    let verdicts = |scenario: Scenario<Puppet>| {
+        let fires = Invariant::history("fires", "Timers fire.", 0, fired);
+        let scenario = scenario.goal(trivial_goal()).invariant(fires);
+        let simulated = run_campaign(&scenario, &Campaign::new(20, 1));
+        [explored(&scenario, false).verdict, explored(&scenario, true).verdict, simulated.verdict]
+    };
+
+    let unobserved = verdicts(Scenario::new("puppets", Puppet, 2));
+    assert!(unobserved.iter().all(|verdict| matches!(verdict, Verdict::Vacuous { .. })));
+    pin_lines(&unobserved.map(|verdict| verdict.to_string()));
+
+    // No timer fires, so the monitor records nothing.
+    assert!(verdicts(puppets()).iter().all(Verdict::holds));
 }
 
 /// Two nodes that pass a ball, forever or once.

@@ -117,7 +117,8 @@ fn a_search_that_could_not_contain_the_trace_is_no_proof() {
     // Too shallow, so that a search does not even send the last request.
     let shallow = tanks(moved, 2, 3).depth(2);
     assert!(matches!(shallow.explore().verdict, splitbrain::Verdict::Vacuous { .. }));
-    pin_panic(|| assert_fixed(&folder, &[shallow]));
+    pin_panic(|| assert_fixed(&folder, std::slice::from_ref(&shallow)));
+    assert_fixed(&folder, &[edited(shallow, |it| it.protocol = FIXED)]);
 }
 
 #[test]

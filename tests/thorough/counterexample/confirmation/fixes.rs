@@ -224,12 +224,7 @@ fn assuming_that_no_message_is_lost_is_no_fix() {
         line_with(&panic_message(unchanged), "still violates");
 
         let repaired = scenario(Worker::Correct).timer("retries", |()| true, TimerBound::Times(2));
-        // Without a crash, that assumption leaves no message to drop.
-        let mut repaired = edit(repaired);
-        if repaired.lost_only_when_down {
-            repaired.faults.drops = 0;
-        }
-        assert_fixed(&folder, &[repaired]);
+        assert_fixed(&folder, &[edit(repaired)]);
     }
 }
 
