@@ -107,7 +107,9 @@ impl CheckState {
                     && self.missed_waypoint().as_ref() != Some(miss)
             }
             _ => {
-                (self.lacks_scripts() || self.scenario.has_random_inputs())
+                let needs_generated = matches!(miss, Missed::Subject { .. })
+                    && self.scenario.simulation.generates_requests();
+                (self.lacks_scripts() || self.scenario.has_random_inputs() || needs_generated)
                     && sampling.misses().any(|runs| !runs.agrees(miss))
             }
         }

@@ -52,8 +52,12 @@ impl CheckState {
             describe_runs(&self.scenario, &runs, sampling.faults())
         };
         let growth = self.growth().into_iter().next().filter(|_| self.main.is_too_large());
+        let unended = match self.searches().any(|search| search.has_ended) {
+            true => "one of the searches has not ended",
+            false => "no search has ended",
+        };
         Summary {
-            cause: growth.map(|it| format!("no search has ended, because {it}")),
+            cause: growth.map(|it| format!("{unended}, because {it}")),
             simulated: simulated.map(describe),
             caveats: assumptions(&self.scenario, CheckedBy::Exploration),
             ..Summary::default()

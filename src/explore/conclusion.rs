@@ -217,9 +217,14 @@ impl Conclusion<'_> {
         }
         self.facts.missed.splice(..0, missed);
 
-        // The step of a violation, known or not, and those after it might have had all that.
-        if !findings.found.is_empty() || !self.facts.known.is_empty() {
-            self.facts.missed.retain(Missed::is_needed_by_copies);
+        let Facts { missed, known, .. } = &mut self.facts;
+        if !findings.found.is_empty() {
+            // The steps after a violation might have had all else.
+            missed.retain(Missed::is_needed_by_copies);
+        } else if !known.is_empty() {
+            missed.retain(|miss| {
+                miss.outlasts_known(|name| known.iter().any(|it| it.invariant == name))
+            });
         }
     }
 

@@ -10,6 +10,7 @@ use crate::explore::pending::Pending;
 use crate::explore::recovery::check_recovery;
 use crate::explore::{Exploration, Limits, SearchStats};
 use crate::observer::{Observer, Progress};
+use crate::protocol::ClientId;
 use crate::protocol::adapters::usage::AdapterUse;
 use crate::recovery::interned::InternedParts;
 use crate::recovery::{OriginVisitor, Recovery};
@@ -64,6 +65,10 @@ pub(super) trait Search<'a>: Sized {
     /// Returns the messages that it discarded as obsolete, by their numbers in a recovery search.
     fn discarded(&self, _: &mut InternedParts<'_>) -> Vec<u32> {
         Vec::new()
+    }
+    /// Returns the clients for which `client` stands in a stored state, including itself.
+    fn images_of(&self, client: ClientId) -> Vec<ClientId> {
+        vec![client]
     }
     /// Returns what no path to a stored state has, after `prefix`.
     fn pending(&self, _prefix: &[AnyStep]) -> Pending {

@@ -9,10 +9,10 @@ use crate::explore::findings::Search;
 use crate::protocol::node::try_user_code;
 use crate::protocol::{Act, ClientId};
 use crate::recovery::Origin;
+use crate::scenario::Faults;
 use crate::scenario::missed::{BudgetedFault, Missed};
-use crate::scenario::{Faults, To};
-use crate::system::Unaccepted;
-use crate::system::untyped::{AnyScenario, AnyStep, AnyWorld, Value};
+use crate::system::untyped::{AnyScenario, AnyStep};
+use crate::system::{SearchState, Unaccepted};
 use crate::util::errors::Stopped;
 
 /// The declarations of a scenario that no state has satisfied so far.
@@ -28,18 +28,7 @@ pub(super) struct Pending {
 impl Pending {
     /// Returns all that a search after `prefix` must take.
     pub(super) fn all(scenario: &AnyScenario, prefix: &[AnyStep]) -> Pending {
-        let mut faults = Vec::from_iter(Faults { drops: 1, ..scenario.faults }.kinds());
-        for step in prefix {
-            let taken = match step.act {
-                Act::Crash => BudgetedFault::Crash,
-                Act::Restart => BudgetedFault::Restart,
-                Act::Wiped => BudgetedFault::Wipe,
-                Act::Drop { .. } => BudgetedFault::Drop,
-                Act::Duplicate { .. } => BudgetedFault::Duplicate,
-                Act::Deliver { .. } | Act::Timeout(_) | Act::Input { .. } | Act::Tick => continue,
-            };
-            faults.retain(|fault| *fault != taken);
-        }
+        let faults = Faults { drops: 1, ..scenario.faults }.kinds_after(prefix).collect();
 
         // A search sees the answers themselves.
         let requests = Unaccepted { withheld: Vec::new(), ..Unaccepted::all(scenario) };
@@ -77,7 +66,7 @@ impl Pending {
         let mut missed = Vec::from_iter(declared.map(Missed::Fault));
 
         let answers = self.missed_answers(scenario, prefix);
-        let is_guarded = |to, input: &Value| is_guarded(scenario, search, to, input);
+        let is_guarded = |client, index| is_guarded(scenario, search, client, index);
         for miss in self.requests.missed(scenario, only, &is_guarded) {
             let is_explained = |answer: &Missed| match (answer, &miss) {
                 (Missed::Answer { client, .. }, Missed::Inputs { client: own, .. }) => {
@@ -116,28 +105,44 @@ impl Pending {
             u16::try_from(*number)
                 .is_ok_and(|number| scenario.next_input(*client, number).is_some())
         };
-        if missed.is_empty() && has_asked && !self.answers.iter().any(is_request) {
+        let has_answer = self.answers.iter().any(is_request) || scenario.has_answer_in(prefix);
+        if missed.is_empty() && has_asked && !has_answer {
             missed.push(Missed::AnyAnswer);
         }
         missed
     }
 }
 
-/// Returns whether there is an input guard, and a state in which a node would accept `input` without it.
-fn is_guarded<'a>(scenario: &AnyScenario, search: &impl Search<'a>, to: To, input: &Value) -> bool {
-    let accepts = |world: &AnyWorld| {
-        scenario.node_ids().zip(&world.nodes).any(|(me, node)| {
-            let accepts = || node.accepts(&scenario.protocol, me, input);
-            to.admits(me) && node.up && try_user_code(accepts).unwrap_or(true)
+/// Returns whether there is a state in which only a guard keeps `client` from sending its input at `index`.
+fn is_guarded<'a>(
+    scenario: &AnyScenario,
+    search: &impl Search<'a>,
+    client: ClientId,
+    index: usize,
+) -> bool {
+    let clients = search.images_of(client);
+    let holds_back = |state: &SearchState, client: ClientId| {
+        let (sent, world) = (state.budget_usage.scripts[usize::from(client.0)], &state.world);
+        let next = scenario.next_input(client, sent).filter(|_| usize::from(sent) == index);
+        next.is_some_and(|(to, input)| {
+            scenario.node_ids().zip(&world.nodes).any(|(me, node)| {
+                let is_held = || {
+                    !scenario.guards_allow(world, me, input)
+                        && node.accepts(&scenario.protocol, me, input)
+                };
+                // A search never asks a node about an input that a guard holds back, so that may panic.
+                to.admits(me) && node.up && try_user_code(is_held).unwrap_or(true)
+            })
         })
     };
     let visit = &mut |_, origin: Origin<'_>| {
-        let is_accepted = match origin {
-            Origin::State(state) => accepts(&state.world),
-            Origin::Packed { unpack, .. } => accepts(&unpack().world),
+        let shows = |state: &SearchState| clients.iter().any(|own| holds_back(state, *own));
+        let is_held = match origin {
+            Origin::State(state) => shows(state),
+            Origin::Packed { unpack, .. } => shows(&unpack()),
             Origin::World(..) | Origin::Interned(_) => unreachable!("a state of the main search"),
         };
-        if is_accepted { Err(Stopped::BY_VISITOR) } else { Ok(()) }
+        if is_held { Err(Stopped::BY_VISITOR) } else { Ok(()) }
     };
 
     // If the states are gone, nothing shows that the guard is not the cause.

@@ -5,7 +5,7 @@ use std::fmt;
 
 use serde::{Serialize, Serializer};
 
-use crate::protocol::{ClientId, Protocol};
+use crate::protocol::{Act, ClientId, Protocol, Step};
 use crate::scenario::{Faults, Scenario};
 
 /// The most inputs whose values a message shows.
@@ -60,6 +60,22 @@ impl Faults {
             (BudgetedFault::Duplicate, duplicates),
         ];
         counts.into_iter().filter(|(_, count)| *count > 0).map(|(kind, _)| kind)
+    }
+
+    /// Returns those of them that no step of `prefix` has.
+    pub(crate) fn kinds_after<P: Protocol>(
+        self,
+        prefix: &[Step<P>],
+    ) -> impl Iterator<Item = BudgetedFault> {
+        let fault_of = |step: &Step<P>| match step.act {
+            Act::Crash => Some(BudgetedFault::Crash),
+            Act::Restart => Some(BudgetedFault::Restart),
+            Act::Wiped => Some(BudgetedFault::Wipe),
+            Act::Drop { .. } => Some(BudgetedFault::Drop),
+            Act::Duplicate { .. } => Some(BudgetedFault::Duplicate),
+            Act::Deliver { .. } | Act::Timeout(_) | Act::Input { .. } | Act::Tick => None,
+        };
+        self.kinds().filter(move |kind| prefix.iter().all(|step| fault_of(step) != Some(*kind)))
     }
 }
 
@@ -143,6 +159,13 @@ impl Missed {
         }
     }
 
+    /// Whether it is still known to be missed if runs have ended at known violations of the properties
+    /// that have `failed`. Their steps, and those after them, might have had any fault, input or answer.
+    pub(crate) fn outlasts_known(&self, failed: impl Fn(&str) -> bool) -> bool {
+        self.is_needed_by_copies()
+            || matches!(self, Missed::Subject { property, .. } if !failed(property))
+    }
+
     pub(crate) fn is_subject_of(&self, name: &str) -> bool {
         matches!(self, Missed::Subject { property, .. } if *property == name)
     }
@@ -185,7 +208,7 @@ impl Missed {
                 "a monitor sees only inputs, crashes, restarts and the events that a handler emits"
             }
             Missed::Subject { subject: Subject::Operation, .. } => {
-                "an operation needs an `invoke`, and a `respond` for the same client"
+                "an operation needs a request, an `invoke`, and a `respond` for the same client"
             }
             Missed::Goal(_) | Missed::Answer { .. } | Missed::Subject { .. } | Missed::Other(_) => {
                 return None;

@@ -10,12 +10,11 @@ use crate::util::words::to_strings;
 /// What one method has shown of one property. It claims only the runs that were searched or sampled.
 ///
 /// ```
-/// use splitbrain::report::Status;
 /// use splitbrain::{Saved, Scenario};
 ///
 /// fn print_proofs<P: Saved>(scenario: &Scenario<P>) {
-///     for row in scenario.check().rows().iter().filter(|row| row.status == Status::Proved) {
-///         println!("{} within {:?}, without {:?}", row.property, row.within, row.withheld);
+///     for row in scenario.check().rows().iter().filter(|row| row.is_proof()) {
+///         println!("{} is proved, apart from {:?}", row.property, row.withheld);
 ///     }
 /// }
 /// ```
@@ -60,7 +59,7 @@ pub enum Method {
 pub enum Status {
     /// A run violates it.
     Violated,
-    /// It holds in every run within the bounds.
+    /// It holds in every run within the bounds of the scenario and those in [`Row::within`].
     Proved,
     /// It holds in every run of up to this many steps.
     ProvedToDepth(u32),
@@ -134,8 +133,8 @@ impl Row {
         self.method == Method::Search && self.narrower.is_none()
     }
 
-    /// Whether it proves its property for the whole scenario.
-    pub(crate) fn is_proof(&self) -> bool {
+    /// Whether it proves its property within the scenario's own bounds, and not only `within` narrower ones.
+    pub fn is_proof(&self) -> bool {
         self.is_own_search() && self.status == Status::Proved
     }
 }

@@ -1,7 +1,6 @@
 //! Finds the requests that no run of a check has accepted.
 
 use crate::protocol::{Act, ClientId, RandomInputs, Step};
-use crate::scenario::To;
 use crate::scenario::missed::Missed;
 use crate::system::search_state::initial_monitors;
 use crate::system::untyped::{AnyInvariant, AnyScenario, AnyStep, Value};
@@ -98,19 +97,21 @@ impl Unaccepted {
         }
     }
 
-    /// Returns what keeps each client from finishing its script. `is_guarded` says whether only an input
-    /// guard refuses a request.
+    /// Returns what keeps each client from finishing its script. `is_guarded` says whether an input
+    /// guard holds back a client's request with some index.
     pub(crate) fn missed(
         &self,
         scenario: &AnyScenario,
         only: Option<&str>,
-        is_guarded: &dyn Fn(To, &Value) -> bool,
+        is_guarded: &dyn Fn(ClientId, usize) -> bool,
     ) -> Vec<Missed> {
         let mut missed = Vec::new();
         for (index, (script, &left)) in scenario.scripts.iter().zip(&self.left).enumerate() {
             let (client, first) = (ClientId(index as u8), script.inputs.len().saturating_sub(left));
             let rest = &script.inputs[first..];
-            let Some((to, next)) = rest.first() else { continue };
+            if rest.is_empty() {
+                continue;
+            }
 
             missed.push(if self.withheld.get(index) == Some(&rest.len()) {
                 Missed::Answer { client, number: first - 1 }
@@ -118,7 +119,7 @@ impl Unaccepted {
                 obligation
             } else {
                 let inputs = rest.iter().map(|(_, input)| format!("{input:?}")).collect();
-                Missed::Inputs { client, first, inputs, is_guarded: is_guarded(*to, next) }
+                Missed::Inputs { client, first, inputs, is_guarded: is_guarded(client, first) }
             });
         }
         missed

@@ -46,6 +46,20 @@ impl<P: Protocol> Scenario<P> {
         out.events.iter().filter_map(|event| self.answered_by(event)).collect()
     }
 
+    /// Returns whether a step of `prefix` answers a request.
+    pub(crate) fn has_answer_in(&self, prefix: &[Step<P>]) -> bool {
+        let (starts, steps) = prefix.split_at(initial_step_count(prefix));
+        if steps.is_empty() {
+            return false;
+        }
+
+        let (mut state, mut out) = (Start::of_trace(self, starts).state, self.outbox());
+        steps.iter().any(|step| {
+            state.take(self, step, &mut out);
+            out.events.iter().any(|event| self.answered_by(event).is_some())
+        })
+    }
+
     /// Returns the client and the number of the request that an event answers.
     fn answered_by(&self, event: &P::Event) -> Option<(ClientId, u32)> {
         let (protocol, erased): (&dyn Any, &dyn Any) = (&self.protocol, event);

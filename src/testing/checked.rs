@@ -10,6 +10,7 @@ use crate::explain::{CompactDiagram, Highlights, RenderedTrace};
 use crate::explore::coverage::Coverage;
 use crate::protocol::{Protocol, Saved};
 use crate::scenario::facts::{Facts, quote_all};
+use crate::scenario::missed::{Missed, Seen};
 use crate::scenario::rows::{Row, Withheld};
 use crate::scenario::verdict::Verdict;
 use crate::scenario::{DETERMINISTIC, NO_PANIC, Scenario};
@@ -180,7 +181,9 @@ impl<P: Saved> Checked<P> {
         let mut unproved = Vec::new();
         for name in names {
             let name = name.as_ref();
-            self.scenario.require_property(name).unwrap_or_else(|why| panic!("{why}"));
+            if let Err(why) = self.scenario.require_property(name) {
+                panic!("{why}");
+            }
             if !self.proves(name) {
                 unproved.push(name.to_string());
             }
@@ -270,6 +273,11 @@ impl<P: Saved> Checked<P> {
         let result = self.text(&scenario, &self.verdict, Required::NoViolation);
         let run = self.facts().furthest_run.as_ref();
         let withholds = |what| self.rows().iter().any(|row| row.withheld.contains(&what));
+        // The impossible waypoint may be the very input, answer or event that is missed.
+        let decisive = scenario.decisive(&self.facts().missed, Seen::Everything, None);
+        let may_follow =
+            |miss: &&Missed| !miss.is_needed_by_copies() && !matches!(miss, Missed::Fault(_));
+        let consequences = decisive.into_iter().filter(may_follow).count();
 
         let why = match (&self.verdict, run) {
             (Verdict::Violated { .. }, _) => "a property is violated",
@@ -289,7 +297,7 @@ impl<P: Saved> Checked<P> {
             (Verdict::Vacuous { .. }, Some(run)) if run.reached.len() < index => {
                 "an earlier waypoint already is, so the test says nothing about it"
             }
-            (Verdict::Vacuous { missing }, Some(_)) if missing.len() == 1 => {
+            (Verdict::Vacuous { missing }, Some(_)) if missing.len() == 1 + consequences => {
                 return print_captured(&result.of_impossible(waypoint));
             }
             (Verdict::Vacuous { .. }, _) => "the check has missed more than that",

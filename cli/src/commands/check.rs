@@ -98,7 +98,14 @@ fn check_model(
             (Some(found), _) => {
                 drop(watcher);
                 summary = None;
-                short_check::save_and_format(session, model, &selection, &found, &[], &flags.saving)?
+                short_check::save_and_format(
+                    session,
+                    model,
+                    &selection,
+                    &found,
+                    &[],
+                    &flags.saving,
+                )?
             }
             (_, ModelReport::Explored(report)) => {
                 let report = explore::with_remedy(report, watcher.remedy(), session.json);

@@ -127,16 +127,9 @@ impl<'a> Packed<'a> {
         })
     }
 
-    /// Returns the clients for which the client at this index stands, including itself.
-    fn images_of(&self, client: usize) -> impl Iterator<Item = ClientId> {
-        let renamings = self.values.images.iter().flat_map(|images| images.group.renamings());
-        let images = renamings.filter_map(move |renaming| renaming.clients.get(client).copied());
-        images.chain([client as u8]).map(ClientId)
-    }
-
     fn observe_usage(&self, pending: &mut Pending, usage: u32) {
         for (client, &count) in self.values.usages[usage].budget.scripts.iter().enumerate() {
-            for image in self.images_of(client) {
+            for image in self.images_of(ClientId(client as u8)) {
                 pending.requests.accept(self.scenario, image.0.into(), count.into());
             }
         }
@@ -236,11 +229,17 @@ impl<'a> Search<'a> for Packed<'a> {
         })
     }
 
+    fn images_of(&self, client: ClientId) -> Vec<ClientId> {
+        let renamings = self.values.images.iter().flat_map(|images| images.group.renamings());
+        let images = renamings.filter_map(|it| it.clients.get(usize::from(client.0)).copied());
+        images.map(ClientId).chain([client]).collect()
+    }
+
     fn pending(&self, prefix: &[AnyStep]) -> Pending {
         let Packed { scenario, values, core, .. } = self;
         let mut in_tables = Pending::all(scenario, prefix);
         for &(client, number) in &values.answers {
-            in_tables.answers.extend(self.images_of(client.0.into()).map(|own| (own, number)));
+            in_tables.answers.extend(self.images_of(client).into_iter().map(|own| (own, number)));
         }
         let mut in_states = in_tables.clone();
 

@@ -3,6 +3,7 @@
 
 mod race;
 mod unordered;
+mod witnesses;
 
 use crate::explore::error::{ExploreError, Fallback};
 use crate::explore::packed::reduced::Rules;

@@ -1,8 +1,9 @@
 //! Reduces a search on unordered links by trying set links, which allow every run of theirs.
 //!
-//! An invariant that holds on set links therefore holds. A violation or a goal may need a duplicate
-//! that cannot happen, so each is confirmed on the real links. Duplicates can also make a finite
-//! state space infinite, so the full search [takes turns](super::race) with the reduced one.
+//! An invariant that holds on set links therefore holds. A violation, a goal or a
+//! [declaration](super::witnesses) may need a duplicate that cannot happen, so each is confirmed on the
+//! real links. Duplicates can also make a finite state space infinite, so the full search
+//! [takes turns](super::race) with the reduced one.
 
 use splitbrain_invariants::interrupt::Interrupt;
 
@@ -10,7 +11,7 @@ use crate::explore::error::Fallback;
 use crate::explore::packed::reduced::Rules;
 use crate::explore::reach::reach;
 use crate::explore::reduction::race::Race;
-use crate::explore::reduction::{self, ENDED_FIRST, not_reduced};
+use crate::explore::reduction::{self, ENDED_FIRST, not_reduced, witnesses};
 use crate::explore::{Exploration, Limits, ObsoleteMessages, packed};
 use crate::observer::Observer;
 use crate::protocol::node::try_user_code;
@@ -53,7 +54,11 @@ pub(super) fn explore(
                 Some(full) if explored.found.is_empty() && !full.found.is_empty() => {
                     Ok(not_reduced(scenario, full, ENDED_FIRST))
                 }
-                full => confirm_goals(scenario, limits, explored, full.as_ref(), observer),
+                full => {
+                    let full = full.as_ref();
+                    let explored = confirm_goals(scenario, limits, explored, full, observer)?;
+                    witnesses::confirm(scenario, limits, explored, full, observer)
+                }
             };
         }
         // A search with checkpoints must start again to write them.

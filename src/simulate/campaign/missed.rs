@@ -32,22 +32,28 @@ impl CampaignTotals {
         missed.extend(missed_subjects(scenario, &results.unmoved, only));
 
         let is_explained = missed.iter().any(|miss| matches!(miss, Missed::Answer { .. }));
-        if results.measures.asked > 0 && results.measures.answered == 0 && !is_explained {
+        let prefix = scenario.prefix.as_ref().map_or(&[][..], |(_, steps)| steps);
+        let is_unanswered = results.measures.asked > 0 && results.measures.answered == 0;
+        if is_unanswered && !is_explained && !scenario.has_answer_in(prefix) {
             missed.push(Missed::AnyAnswer);
         }
         // A plan, a preset or a list of kinds replaces the budget.
         if campaign.plans == Plans::Drawn && !scenario.has_explicit_kinds() {
-            let faults = scenario.faults.kinds();
+            let faults = scenario.faults.kinds_after(prefix);
             let faults = faults.filter(|fault| is_missed(scenario, &results.tally, *fault));
             missed.extend(faults.map(Missed::Fault));
         }
 
         // The goals of an audit say more precisely what its runs have not tested.
         let is_audited = scenario.goals.iter().any(|goal| goal.required.is_some());
-        // A run that ends at a known violation does not record its last step.
-        let has_known = results.counts.known.values().any(|runs| *runs > 0);
-        if is_audited || has_known || results.runs == 0 {
+        if is_audited || results.runs == 0 {
             missed.retain(Missed::is_needed_by_copies);
+        }
+        if results.counts.known.values().any(|runs| *runs > 0) {
+            let known = scenario.known_violations();
+            missed.retain(|miss| {
+                miss.outlasts_known(|name| known.iter().any(|it| it.invariant == name))
+            });
         }
         missed
     }

@@ -3,8 +3,8 @@
 
 use splitbrain::explore::ExploreOptions;
 use splitbrain::invariants::{Linearizable, Register, RegisterOperation, RegisterOutput};
-use splitbrain::report::{BudgetedFault, Missed, Status, Subject};
-use splitbrain::simulate::Answered;
+use splitbrain::report::{BudgetedFault, Missed, Reduction, Status, Subject};
+use splitbrain::simulate::{Answered, SimulationConfig};
 use splitbrain::testing::{CheckOptions, Checked, WarningKind};
 use splitbrain::*;
 use test_support::golden::{panic_message, pin, pin_case};
@@ -13,6 +13,9 @@ const CLIENT: NodeId = NodeId(0);
 const SERVER: NodeId = NodeId(1);
 /// No node accepts this input.
 const REFUSED: u32 = 9;
+/// A node accepts these inputs only before its first answer, and after its second.
+const EARLY: u32 = 7;
+const LATE: u32 = 8;
 
 const DROP: Faults = Faults { drops: 1, ..Faults::NONE };
 
@@ -24,6 +27,8 @@ struct Store {
     /// If clients wait, the number that the answer to their first request has. It should be 0.
     first_answer: Option<u32>,
     has_strategy: bool,
+    /// Whether the client emits only its second answer, and ignores all later ones.
+    needs_two: bool,
 }
 
 impl Protocol for Store {
@@ -38,8 +43,12 @@ impl Protocol for Store {
         0
     }
 
-    fn accepts(&self, _: NodeId, _: &u32, input: &u32) -> bool {
-        *input != REFUSED
+    fn accepts(&self, _: NodeId, answers: &u32, input: &u32) -> bool {
+        match *input {
+            EARLY => *answers == 0,
+            LATE => *answers == 2,
+            _ => *input != REFUSED,
+        }
     }
 
     fn on_input(&self, _: &mut u32, number: u32, out: &mut Outbox<Self>) {
@@ -52,8 +61,13 @@ impl Protocol for Store {
         if out.me() == SERVER {
             return out.send(from, number);
         }
+        if self.needs_two && *answers == 2 {
+            return;
+        }
         *answers += 1;
-        out.emit(number + self.first_answer.unwrap_or(0));
+        if !self.needs_two || *answers == 2 {
+            out.emit(number + self.first_answer.unwrap_or(0));
+        }
     }
 
     fn awaited_answers(&self) -> Option<Answered<Self>> {
@@ -175,7 +189,7 @@ fn wipes_without_a_crash_are_invalid() {
 fn an_input_that_no_node_accepts_makes_a_search_vacuous() {
     let scenario = store(Store::default(), &[0, REFUSED, 1]);
     // The guard is not what holds this input back.
-    let guarded = scenario.clone().input_guard(|_, _, input| *input != 7);
+    let guarded = scenario.clone().input_guard(|_, _, input| *input != 5);
     for checked in searches(&scenario).into_iter().chain(searches(&guarded)) {
         assert!(is_vacuous(&checked), "{checked}");
         assert!(matches!(checked.facts().missed[..], [Missed::Inputs { first: 1, .. }]));
@@ -286,4 +300,105 @@ fn a_check_that_exercises_no_subject_is_vacuous() {
     // A ready-made property is about more than any observation.
     let elections = properties::replicated_log::election_safety(|_: &u32| None::<u32>);
     assert!(is_vacuous(&store(Store::default(), &[0]).invariant(elections).explore()));
+}
+
+fn needing_two() -> Store {
+    Store { needs_two: true, ..Store::default() }
+}
+
+#[test]
+fn what_needs_a_duplicate_has_not_occurred() {
+    // A search for all violations is reduced even if it is small.
+    let reduced = |scenario: &Scenario<Store>| {
+        scenario.explore_using(&ExploreOptions::new().all_invariants())
+    };
+    let elections = properties::replicated_log::election_safety(|_: &u32| Some(1));
+    let scenarios = [
+        store(needing_two(), &[0]).invariant(linearizable()),
+        store(needing_two(), &[0]).invariant(elections),
+        store(needing_two(), &[0, LATE]),
+        store(Store { needs_two: true, ..waiting(0) }, &[0]),
+    ];
+
+    for scenario in scenarios {
+        let checked = reduced(&scenario);
+        assert!(is_vacuous(&checked), "{checked}");
+        assert_eq!(checked.facts().missed, scenario.explore().facts().missed);
+
+        let checked = reduced(&scenario.faults(Faults { duplicates: 1, ..Faults::NONE }));
+        assert!(checked.verdict.holds() && !warns(&checked), "{checked}");
+        assert!(matches!(checked.facts().reduction, Some(Reduction::Applied { .. })));
+    }
+}
+
+#[test]
+fn a_guard_is_not_blamed_for_what_a_node_refuses() {
+    let scenario = store(waiting(0), &[0, EARLY]).input_guard(|_, _, _| true);
+    for checked in searches(&scenario) {
+        assert!(is_vacuous(&checked), "{checked}");
+    }
+}
+
+#[test]
+fn the_faults_and_answers_of_a_prefix_count() {
+    let prefix = vec![
+        Step::new(CLIENT, Act::Input { client: ClientId(0), input: 0 }),
+        Step::new(SERVER, Act::Deliver { from: CLIENT, message: 0 }),
+        Step::new(CLIENT, Act::Deliver { from: SERVER, message: 0 }),
+        Step::new(SERVER, Act::Crash),
+    ];
+    let scenario = store(waiting(0), &[0, 1])
+        .faults(Faults { crashes: 1, ..Faults::NONE })
+        .after("the server has answered and crashed", prefix);
+
+    for checked in searches(&scenario).into_iter().chain([scenario.simulate(20, 1)]) {
+        assert!(checked.verdict.holds() && !warns(&checked), "{checked}");
+    }
+}
+
+#[test]
+fn an_impossible_waypoint_may_be_what_the_check_misses() {
+    let asks = || Waypoint::input("it asks", CLIENT, |input| *input == 0);
+    let answered = || Waypoint::event("it is over", CLIENT, |_| true);
+    let accepted = Waypoint::input("it is over", CLIENT, |input| *input == LATE);
+    let cases = [
+        (store(needing_two(), &[0]).invariant(linearizable()), answered()),
+        (store(Store { needs_two: true, ..waiting(0) }, &[0]), answered()),
+        (store(needing_two(), &[0, LATE]), accepted),
+    ];
+
+    for (scenario, last) in cases {
+        let scenario = scenario.outline(vec![asks(), last]);
+        scenario.explore().assert_cannot_happen("it is over");
+        scenario.check_using(&options()).assert_cannot_happen("it is over");
+
+        let restarts = scenario.faults(Faults { restarts: 1, ..Faults::NONE }).explore();
+        panic_message(|| restarts.assert_cannot_happen("it is over"));
+    }
+}
+
+#[test]
+fn a_known_violation_hides_no_idle_subject() {
+    let unanswered = Invariant::node("unanswered", "It is.", |_, _, node| match node.state {
+        0 => Ok(()),
+        _ => violated("it has an answer"),
+    });
+    let scenario =
+        store(needing_two(), &[0]).with_invariants([unanswered, watching(), linearizable()]);
+
+    let checked = scenario.check_using(&options().known_violation("unanswered", "an answer"));
+    assert!(statuses(&checked, "linear").iter().all(|status| *status == Status::NotExercised));
+    assert!(statuses(&checked, "watched").contains(&Status::Proved), "{checked}");
+}
+
+#[test]
+fn generated_requests_may_exercise_what_a_script_does_not() {
+    let load = SimulationConfig::default()
+        .clients(1, |_, _, number| (number < 2).then_some((To::Node(CLIENT), 0)));
+    let elections = properties::replicated_log::election_safety(|_: &u32| Some(1));
+    let scenario = store(needing_two(), &[0]).invariant(elections).simulation(load);
+
+    let checked = scenario.check_using(&options());
+    checked.assert_no_violation();
+    panic_message(|| checked.assert_proves(["election-safety"]));
 }
