@@ -241,7 +241,13 @@ fn the_command_line_has_the_findings_and_the_advice_of_the_library() {
         let checked = scenario.check_using(&brief());
         let found = findings(model().check(scenario)).expect("findings");
         assert_eq!(found.properties, checked.facts().properties);
-        assert_eq!(found.notes, checked.facts().notes);
+        // The two give the search other shares of the work, and the advice has its size.
+        let masked = |facts: &report::Facts| {
+            let text = format!("{:?}", facts.notes);
+            let (before, rest) = text.split_once("cut off at").expect("the size of the search");
+            [before, rest.split_once("in its queue").expect("its queue").1].concat()
+        };
+        assert_eq!(masked(&found), masked(checked.facts()));
         assert!(!found.suggested_bounds.is_empty());
     }
     let reducible = findings(model().explore(draft(Retry::Plain))).expect("findings");

@@ -175,7 +175,11 @@ fn subject(input: &Input) -> NodeId {
 /// reports it once per possible crash or mistake.
 fn scripts(request: &ScenarioRequest<'_>, servers: u8) -> Vec<Vec<(To, Input)>> {
     let mut scripts = counted::scripts(request, Input::Update, Input::Query);
-    let reports = request.count("crashes") + request.count("suspect-tail");
+    let mut reports = request.count("crashes") + request.count("suspect-tail");
+    // The master accepts a second report only on a server that has asked to join.
+    if ["restarts", "spares", "suspect-tail"].iter().all(|name| request.get(name) == 0) {
+        reports = reports.min(1);
+    }
     if reports > 0 {
         for server in (1..=servers).map(NodeId) {
             let report = (To::Node(MASTER), Input::Report(Suspect(server)));

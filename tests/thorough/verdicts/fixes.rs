@@ -199,8 +199,8 @@ fn a_restart_is_no_fix() {
     assert_excluded(&folder, quorum(3, CRASH));
     assert_fixed(&folder, &[quorum(2, CRASH)]);
 
-    assert_excluded(&folder, quorum(3, stays_down).may_crash([]));
-    assert_fixed(&folder, &[quorum(2, stays_down).may_crash([])]);
+    assert_excluded(&folder, quorum(3, Faults::NONE).may_crash([]));
+    assert_fixed(&folder, &[quorum(2, Faults::NONE).may_crash([])]);
 }
 
 /// n1 takes over when its timer fires, unless it has heard from n0. It also obeys any message.

@@ -274,6 +274,7 @@ impl<P: Saved> Case<P> {
     fn assert_only_warns_of(&self, scenario: &Scenario<P>) -> Option<()> {
         // This hides the violations that need a crash or a second input.
         let mut narrow = scenario.clone().may_crash([]);
+        (narrow.faults.crashes, narrow.faults.restarts, narrow.faults.wipes) = (0, 0, 0);
         narrow.prefix = None;
         narrow = with_scripts(narrow, |scripts| scripts.iter_mut().for_each(|it| it.truncate(1)));
         let options = CheckOptions::new().budget(0.01).seed(self.seed).threads(1);
