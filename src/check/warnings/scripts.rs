@@ -5,7 +5,7 @@
 use crate::check::warnings::outside::{given, variant};
 use crate::check::warnings::short::{Outcome, Runner, Share};
 
-const SAMPLE_SCRIPTS: Share = Share { after_proof: 0.03, after_sample: 0.1 };
+const SAMPLE_SCRIPTS: Share = Share { after_proof: 0.03, after_sample: 0.02 };
 
 /// Makes those runs. They are runs of the scenario itself, so a failure is a violation, and no option
 /// for warnings turns them off.

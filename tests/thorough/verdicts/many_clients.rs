@@ -82,7 +82,7 @@ fn the_last_of_255_clients_sends_in_every_engine() {
             _ => None,
         });
         assert_eq!(Vec::from_iter(missed), Vec::from_iter(0..250), "{checked}");
-        assert!(checked.to_string().lines().count() < 30, "{checked}");
+        assert!(!checked.to_string().contains("(`249`)"), "the list is cut short: {checked}");
     }
     for checked in results(gate(255, 254)) {
         let last = checked.assert_violates("no-panic").steps.last().unwrap();
