@@ -67,7 +67,7 @@ pub enum Status {
     OneSchedule,
     /// It holds in this many simulated runs.
     Sampled(u64),
-    /// Its [subject](super::Subject) never occurred, so it could not have failed.
+    /// Its [subject](crate::report::Subject) never occurred, so it could not have failed.
     NotExercised,
     /// The method cannot check it, or did not get that far.
     NotChecked,

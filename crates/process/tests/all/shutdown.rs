@@ -69,9 +69,9 @@ fn a_shutdown_that_outlasts_the_grace_period_is_cut_off() {
 fn a_requested_fault_that_never_occurs_is_no_pass() {
     let vacuous = |goal: &str| Verdict::Vacuous { missing: vec![goal.to_string()] };
     let mut late = scenario(Shutdown::DefaultAction);
-    // The program reports nothing before it restarts.
+    // The program reports nothing before it restarts, so a monitor would make the check vacuous.
     late.goals.clear();
-    late.invariants.clear();
+    late.invariants = vec![splitbrain::Invariant::node("plain", "It holds.", |_, _, _| Ok(()))];
     late.simulate(4, 1).assert_holds();
     let mut without_writes = late.clone();
     late.protocol.sigterm(&["a"], 1_000_000.s(), 1.s());
