@@ -82,6 +82,44 @@ impl<K: Ord, V> Table<K, V> {
     }
 }
 
+/// Saves a map as a list of pairs, because the keys of a JSON object can only be text.
+#[cfg(feature = "serde")]
+pub(crate) mod pairs {
+    use std::collections::BTreeMap;
+
+    use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+    use super::Table;
+
+    pub(crate) fn serialize<K: Serialize, V: Serialize, S: Serializer>(
+        map: &BTreeMap<K, V>,
+        to: S,
+    ) -> Result<S::Ok, S::Error> {
+        to.collect_seq(map)
+    }
+
+    pub(crate) fn deserialize<'de, K, V, D>(from: D) -> Result<BTreeMap<K, V>, D::Error>
+    where
+        K: Ord + Deserialize<'de>,
+        V: Deserialize<'de>,
+        D: Deserializer<'de>,
+    {
+        Vec::<(K, V)>::deserialize(from).map(BTreeMap::from_iter)
+    }
+
+    impl<K: Serialize, V: Serialize> Serialize for Table<K, V> {
+        fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+            self.entries.serialize(to)
+        }
+    }
+
+    impl<'de, K: Ord + Deserialize<'de>, V: Deserialize<'de>> Deserialize<'de> for Table<K, V> {
+        fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+            deserialize(from).map(|map| Table { entries: Vec::from_iter(map) })
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

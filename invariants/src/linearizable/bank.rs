@@ -18,7 +18,11 @@ use std::collections::BTreeMap;
 /// assert_eq!(bank.apply(&BankOperation::Read), BankOutput::Balances([('a', 6), ('b', 4)].into()));
 /// ```
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
+#[cfg_attr(feature = "serde", serde(bound(serialize = "A: serde::Serialize")))]
+#[cfg_attr(feature = "serde", serde(bound(deserialize = "A: Ord + serde::Deserialize<'de>")))]
 pub struct Bank<A> {
+    #[cfg_attr(feature = "serde", serde(with = "crate::table::pairs"))]
     balances: BTreeMap<A, i64>,
 }
 

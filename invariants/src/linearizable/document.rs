@@ -59,6 +59,7 @@ impl<T: Value> Append for Vec<T> {
 /// assert_eq!(document.apply(&Asked::Read), DocumentOutput::Holds(None));
 /// ```
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct Document<V> {
     value: Option<V>,
 }

@@ -59,6 +59,7 @@ impl fmt::Display for Fence {
 /// assert_eq!(register.apply(&write(1)), FencedOutput::Refused);
 /// ```
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct FencedRegister {
     /// The last accepted write.
     pub newest: Fence,

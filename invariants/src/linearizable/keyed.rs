@@ -15,6 +15,11 @@ use crate::table::Table;
 /// assert_eq!(locks.apply(&("x", LockOperation::Acquire(1))), LockOutput::Refused);
 /// ```
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
+#[cfg_attr(
+    feature = "serde",
+    serde(bound(deserialize = "K: Ord + serde::Deserialize<'de>, S: serde::Deserialize<'de>"))
+)]
 pub struct Keyed<K, S> {
     initial: S,
     /// The objects that differ from `initial`.

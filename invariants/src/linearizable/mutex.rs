@@ -19,6 +19,7 @@ use super::{LockOutput, Specification};
 /// assert_eq!(mutex.apply(&MutexOperation::Release), LockOutput::NotHeld);
 /// ```
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct Mutex {
     held: bool,
 }

@@ -20,6 +20,7 @@ use std::collections::VecDeque;
 /// assert_eq!(queue.apply(&QueueOperation::Dequeue), QueueOutput::Empty);
 /// ```
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct Queue<V> {
     waiting: VecDeque<V>,
 }

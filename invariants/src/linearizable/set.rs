@@ -16,6 +16,8 @@ use std::collections::BTreeSet;
 /// assert_eq!(set.apply(&SetOperation::Read), SetOutput::Members(['b'].into()));
 /// ```
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
+#[cfg_attr(feature = "serde", serde(bound(deserialize = "V: Ord + serde::Deserialize<'de>")))]
 pub struct Set<V> {
     members: BTreeSet<V>,
 }

@@ -16,6 +16,7 @@ use crate::table::Table;
 /// assert_eq!(register.apply(&RegisterOperation::Read), RegisterOutput::Holds('b'));
 /// ```
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct Register<V> {
     value: V,
 }
@@ -102,6 +103,11 @@ impl<V: Value> Specification for Register<V> {
 /// assert_eq!(store.apply(&swap), KeyValueOutput::Differs(Some(2)));
 /// ```
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
+#[cfg_attr(
+    feature = "serde",
+    serde(bound(deserialize = "K: Ord + serde::Deserialize<'de>, V: serde::Deserialize<'de>"))
+)]
 pub struct KeyValue<K, V> {
     values: Table<K, V>,
 }
@@ -250,6 +256,7 @@ impl<K: Value, V: Value> Product for KeyValue<K, V> {
 /// assert_eq!(lock.apply(&LockOperation::Release("c0")), LockOutput::NotHeld);
 /// ```
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct Lock<H> {
     holder: Option<H>,
 }
@@ -332,6 +339,7 @@ impl<H: Value> Specification for Lock<H> {
 /// assert_eq!(lock.apply(&LockOperation::Acquire("c1")), FencedLockOutput::Granted { token: 2 });
 /// ```
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct FencedLock<H> {
     lock: Lock<H>,
     granted: u64,
@@ -398,6 +406,7 @@ impl<H: Value> Specification for FencedLock<H> {
 /// assert_eq!(counter.apply(&CounterOperation::Read), 1);
 /// ```
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct Counter {
     count: u64,
 }

@@ -16,6 +16,7 @@ use super::Specification;
 /// assert_eq!(sum.apply(&SumOperation::Read), 3);
 /// ```
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct Sum {
     total: i64,
 }

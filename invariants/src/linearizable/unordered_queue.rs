@@ -23,6 +23,7 @@ use crate::Value;
 /// assert_eq!(queue.apply(&Asked::FindEmpty), Empty);
 /// ```
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct UnorderedQueue<V> {
     /// A sorted multiset.
     waiting: Vec<V>,

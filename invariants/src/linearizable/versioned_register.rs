@@ -22,6 +22,7 @@ use crate::Value;
 /// assert_eq!(register.apply(&Asked::Read), Holds { version: 2, value: Some('b') });
 /// ```
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct VersionedRegister<V> {
     version: u64,
     value: Option<V>,
