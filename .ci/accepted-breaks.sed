@@ -4,6 +4,8 @@
 # Each paragraph is one break. Its `Upgrade:` line must be in docs/upgrading.md, in the first
 # section there. Its edits do what that line tells a user to do.
 
-# Nothing happens in the example of `properties::convergence` that `remembers` could observe.
-# Upgrade: Make it occur, or remove it from that scenario.
-s/\n[^\n]*\.invariant\(convergence::remembers\(\|replica: &Replica\| replica\.1\.clone\(\)\)\);/;/
+# No rule reads `ReplicatedLog::elected` or `ChainReplication::is_reconfiguration`.
+# Upgrade: Delete `elected` from an `impl ReplicatedLog`, and `is_reconfiguration` from an `impl ChainReplication`.
+/impl ReplicatedLog/s/\n    fn elected\([^\n]*\n[^\n]*\n    \}//
+s/\n    fn is_reconfiguration\([^\n]*\n[^\n]*\n    \}//
+s/Chain::is_reconfiguration/|event| *event == Event::Reconfigured/

@@ -8,10 +8,9 @@
 //! fail. But links may lose, duplicate and reorder messages.
 //! Not modelled: adding a server, and clients that retry.
 
-use splitbrain::invariants::{
-    Linearizable, Monotonic, Register, RegisterOperation, RegisterOutput,
-};
+use splitbrain::invariants::{Linearizable, Register, RegisterOperation, RegisterOutput};
 use splitbrain::play::StateView;
+use splitbrain::properties::Tracker;
 use splitbrain::properties::chain::{self, ChainReplication};
 use splitbrain::settings::TimerBound;
 use splitbrain::simulate::SimulationConfig;
@@ -58,7 +57,6 @@ enum Input {
 
 #[data]
 enum Event {
-    Reconfigured,
     Replied(Input, u32), // With the value of the register.
 }
 
@@ -115,7 +113,6 @@ impl Protocol for Chain {
         match message {
             Message::Configure(config) if config.epoch > state.config.epoch => {
                 state.config = config;
-                out.emit(Event::Reconfigured);
                 // A new successor may lack any update of `Sent`, and a new tail completes them.
                 state.propagate(state.clean, out);
             }
@@ -200,16 +197,18 @@ impl ChainReplication for Chain {
     fn acknowledged(event: &Event) -> Option<u32> {
         if let Event::Replied(Input::Update(update), _) = *event { Some(update) } else { None }
     }
-    fn is_reconfiguration(event: &Event) -> bool {
-        *event == Event::Reconfigured
-    }
 }
 
-fn epochs(last: &mut Monotonic<NodeId, u32>, observed: &Observed<'_, Chain>) -> InvariantResult {
-    let Observed::Event { node, event: Event::Reconfigured, state } = observed else {
-        return Ok(());
-    };
-    last.observe(*node, state.config.epoch)
+fn epochs() -> Tracker<Chain, ()> {
+    Tracker::<Chain, _>::new(()).on_change(
+        |state| state.config.epoch,
+        |(), change| match change.before {
+            Some(old) if change.after < old => {
+                violated(format!("{} returns from epoch {old} to {}", change.node, change.after))
+            }
+            _ => Ok(()),
+        },
+    )
 }
 
 /// Epochs that grow without a change would keep a check of liveness from finding a loop.
@@ -274,7 +273,7 @@ fn cluster(name: &str, servers: u8) -> Scenario<Chain> {
         .input_guard_about(subject, |input, node| !matches!(input, Input::Failed(_)) || !node.up)
         .may_crash(ids)
         .with_invariants(chain::invariants())
-        .invariant(Invariant::history("epochs", "Epochs only grow.", Monotonic::new(), epochs))
+        .invariant(Invariant::tracking("epochs", "Epochs only grow.", epochs()))
         .invariant(Invariant::nodes("changes", "Each epoch changes the chain.", changes))
         .invariant(Invariant::history(
             "linearizable",
@@ -287,7 +286,9 @@ fn cluster(name: &str, servers: u8) -> Scenario<Chain> {
         .goal(Goal::event("read", "A query sees an update.", |event| {
             matches!(event, Event::Replied(Input::Query(_), 1..))
         }))
-        .goal(Goal::event("reconfigured", "A server is removed.", Chain::is_reconfiguration))
+        .goal(Goal::<Chain>::nodes("reconfigured", "A server learns of a removal.", |_, nodes| {
+            nodes[1..].iter().any(|node| node.state.config.epoch > 0)
+        }))
 }
 
 #[test]

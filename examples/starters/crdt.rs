@@ -91,17 +91,21 @@ struct Replica {
 
 type Past = BTreeSet<Update>;
 
+/// The number of an input, and how many updates its replica had seen. The first stays unique if a
+/// replica loses its disk, and the second if a client repeats its script.
+type UpdateId = (u8, usize);
+
 #[data(Saved)]
 struct Update {
-    replica: NodeId,
-    /// A vector clock: the number of each replica's updates that happened before this one.
-    clock: Vec<u8>,
+    id: UpdateId,
+    /// The updates that happened before this one.
+    saw: Vec<UpdateId>,
     operation: Operation,
 }
 
 impl Update {
     fn happened_before(&self, other: &Update) -> bool {
-        self.clock[self.replica.index()] < other.clock[self.replica.index()]
+        other.saw.contains(&self.id)
     }
 }
 
@@ -113,20 +117,20 @@ impl Protocol for Gossip {
     type State = Replica;
     type Message = Replica; // Merging is idempotent, so a message needs no id and no reply.
     type Timer = ();
-    type Input = Operation;
-    type Event = (); // The replica has received new updates.
+    type Input = (u8, Operation); // Each has a unique number.
+    type Event = Nothing;
 
     fn start(&self, out: &mut Outbox<Self>) -> Replica {
         schedule_gossip(out);
         Replica::default()
     }
 
-    fn on_input(&self, me: &mut Replica, operation: Operation, out: &mut Outbox<Self>) {
+    fn on_input(&self, me: &mut Replica, input: (u8, Operation), out: &mut Outbox<Self>) {
+        let (number, operation) = input;
         me.value.apply(out.me(), operation);
 
-        let mut clock = vec![0; out.cluster()];
-        me.past.iter().for_each(|update| clock[update.replica.index()] += 1);
-        me.past.insert(Update { replica: out.me(), clock, operation });
+        let saw = me.past.iter().map(|update| update.id).collect();
+        me.past.insert(Update { id: (number, me.past.len()), saw, operation });
     }
 
     fn on_timeout(&self, me: &mut Replica, (): (), out: &mut Outbox<Self>) {
@@ -134,13 +138,9 @@ impl Protocol for Gossip {
         schedule_gossip(out);
     }
 
-    fn on_message(&self, me: &mut Replica, _: NodeId, other: Replica, out: &mut Outbox<Self>) {
+    fn on_message(&self, me: &mut Replica, _: NodeId, other: Replica, _: &mut Outbox<Self>) {
         me.value.merge(&other.value);
-
-        if !me.past.is_superset(&other.past) {
-            me.past.extend(other.past);
-            out.emit(());
-        }
+        me.past.extend(other.past);
     }
 
     /// The whole value is durable. A replica that forgot its dots would use them again.
@@ -212,9 +212,12 @@ fn scenario(name: &str, scripts: &[&[Operation]]) -> Scenario<Gossip> {
         .invariant(convergence::remembers(|replica: &Replica| replica.past.clone()))
         .goal(Goal::node("add-wins", "An addition survives a concurrent removal.", addition_wins))
         .goal(Goal::node("removed", "An added element is removed.", element_removed));
+
+    let mut numbers = 1..;
     for (index, script) in scripts.iter().enumerate() {
         let to = To::Node(NodeId::at(index));
-        scenario = scenario.client(script.iter().map(|&operation| (to, operation)));
+        let inputs = script.iter().zip(&mut numbers);
+        scenario = scenario.client(inputs.map(|(&operation, number)| (to, (number, operation))));
     }
     scenario
 }

@@ -78,9 +78,7 @@ enum Timer {
 
 #[data]
 enum Event {
-    Elected(u64),
     Deposed,
-    Committed(usize, Entry),
     Replied(Request, RegisterOutput<u32>),
 }
 
@@ -155,6 +153,24 @@ impl Protocol for Raft {
         )
     }
 
+    /// Lets a check of liveness find elections that repeat forever. Visit every term that you add.
+    fn terms_in_state(&self, server: &mut Server, terms: &mut Terms<'_>) {
+        terms.current(&mut server.term);
+        server.log.iter_mut().for_each(|entry| terms.recorded(&mut entry.term));
+    }
+
+    fn terms_in_message(&self, (term, message): &mut (u64, Message), terms: &mut Terms<'_>) {
+        terms.current(term);
+        match message {
+            Message::RequestVote { last } => terms.recorded(&mut last.0),
+            Message::Append { prev, entries, .. } => {
+                terms.recorded(&mut prev.0);
+                entries.iter_mut().for_each(|entry| terms.recorded(&mut entry.term));
+            }
+            Message::Vote { .. } | Message::Appended { .. } | Message::Rejected { .. } => {}
+        }
+    }
+
     fn describe_state(&self, server: &Server, view: &mut StateView) {
         match server.role {
             Role::Follower => view.role("follower"),
@@ -222,7 +238,6 @@ impl Server {
         if votes.len() > out.nodes().count() / 2 {
             let progress = Progress { next: self.log.len() + 1, matched: 0 };
             self.role = Role::Leader(out.peers().map(|id| (id, progress.clone())).collect());
-            out.emit(Event::Elected(self.term));
             out.cancel_timer(Timer::Election);
             self.replicate(out);
         }
@@ -301,7 +316,6 @@ impl Server {
         while self.commit < index {
             let entry = self.log[self.commit];
             self.commit += 1;
-            out.emit(Event::Committed(self.commit, entry));
             let output = self.register.apply(&entry.request.operation);
             // A leader replies to the requests that it has accepted in this term.
             if self.leads() && entry.term == self.term {
@@ -317,17 +331,14 @@ impl Server {
 impl ReplicatedLog for Raft {
     type Entry = Entry;
 
-    fn elected(event: &Event) -> Option<u64> {
-        if let Event::Elected(term) = *event { Some(term) } else { None }
-    }
-    fn committed(event: &Event, _: &Server) -> Option<(usize, Entry)> {
-        if let Event::Committed(index, entry) = *event { Some((index, entry)) } else { None }
-    }
     fn leads(server: &Server) -> Option<u64> {
         server.leads().then_some(server.term)
     }
     fn log(server: &Server) -> Vec<(u64, &Entry)> {
         server.log.iter().map(|entry| (entry.term, entry)).collect()
+    }
+    fn commit_index(server: &Server) -> usize {
+        server.commit
     }
 }
 
@@ -379,7 +390,7 @@ fn answered(open: &mut Obligations<(NodeId, Request)>, observed: &Observed<'_, R
         Observed::Event { node, event: Event::Deposed, .. } | Observed::Crash { node, .. } => {
             open.close_if(|(leader, _)| *leader == node);
         }
-        Observed::Event { .. } | Observed::Restart { .. } => {}
+        Observed::Restart { .. } => {}
     }
 }
 

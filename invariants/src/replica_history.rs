@@ -52,7 +52,16 @@ pub fn check_durable<T: PartialEq + Display>(
     replica: impl Display,
     history: &[T],
 ) -> InvariantResult {
-    match acknowledged.acknowledged().find(|update| !history.contains(update)) {
+    // Updates are often applied in nearly ascending order, so each search starts at the last match.
+    let mut from = 0;
+    let mut is_lost = |update: &&T| {
+        let (earlier, later) = history.split_at(from);
+        let position = later.iter().position(|own| own == *update).map(|at| from + at);
+        let position = position.or_else(|| earlier.iter().rposition(|own| own == *update));
+        from = position.unwrap_or(0);
+        position.is_none()
+    };
+    match acknowledged.acknowledged().find(&mut is_lost) {
         Some(lost) => violated(format!("{replica} lacks {lost}, which was acknowledged")),
         None => Ok(()),
     }

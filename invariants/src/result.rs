@@ -38,6 +38,8 @@ pub enum ErrorKind {
     Signed(u64),
     /// Equal changes have given a document two views.
     TwoViews,
+    /// A history variable has given two things one identity, so no result follows from it.
+    Ambiguous,
 }
 
 impl InvariantError {

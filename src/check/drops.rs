@@ -37,7 +37,7 @@ pub(super) fn part_without_drops(scenario: &AnyScenario) -> Option<AnyScenario> 
 
 fn ignores_drops(scenario: &AnyScenario, invariant: &AnyInvariant) -> bool {
     match invariant.kind() {
-        InvariantKind::Node | InvariantKind::Nodes => true,
+        InvariantKind::Node | InvariantKind::Nodes | InvariantKind::Tracking => true,
         InvariantKind::History => {
             !invariant.reads_messages() && !invariant.has_claims(&scenario.protocol)
         }

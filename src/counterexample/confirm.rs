@@ -10,7 +10,7 @@ use crate::scenario::{DETERMINISTIC, Invariant, InvariantKind, NO_PANIC, Violati
 use crate::simulate::plan::permanent_cuts;
 use crate::simulate::{Rerun, RunId};
 use crate::system::Replay;
-use crate::system::replay::{down_after, replayed};
+use crate::system::replay::{down_after, replay_with, replayed};
 use crate::system::untyped::{AnyScenario, AnyStep};
 
 /// Why a failure does not count.
@@ -28,6 +28,8 @@ pub(crate) enum Refusal {
     Progresses { seed: u64, run: u64, goal: String },
     #[error("it is a known violation")]
     Known,
+    #[error("{0}")]
+    Ambiguous(String),
 }
 
 impl Refusal {
@@ -43,6 +45,9 @@ pub(super) fn confirm(
     given: Given<'_>,
     observer: &dyn Observer,
 ) -> Result<Candidate, Refusal> {
+    if failure.facts.is_ambiguity() {
+        return Err(Refusal::Ambiguous(failure.facts.describe(given.scenario)));
+    }
     let scenario = &given.scenario.with_nodes(failure.nodes);
     check_faults(&failure, scenario)?;
 
@@ -107,7 +112,15 @@ fn repeat(
     if invariant != NO_PANIC {
         scenario.to_mut().goals.clear();
     }
-    match replayed(&scenario, trace, Some(invariant)) {
+    let mut ambiguity = None;
+    let replay = replay_with(&scenario, trace, Some(invariant), &mut |_, state| {
+        ambiguity = state.watches.iter().find_map(|it| it.ambiguity()).map(ToString::to_string);
+    });
+    if let Some(reason) = ambiguity {
+        return Err(Refusal::Ambiguous(reason));
+    }
+
+    match replay {
         Replay::Breaks { steps, violation: failure } => {
             trace.truncate(steps);
             Ok(failure)

@@ -3,7 +3,9 @@
 use std::fmt::Display;
 
 use crate::invariants::{Durability, check_durable, check_prefix};
-use crate::{Data, Invariant, InvariantResult, NodeId, Nodes, Observed, Protocol, violated};
+use crate::scenario::missed::Subject;
+use crate::scenario::tracker::{Sign, Tracker};
+use crate::{Data, Invariant, InvariantResult, Node, NodeId, Nodes, Observed, Protocol, violated};
 
 /// A protocol in which updates travel along a chain of servers. [`invariants`] returns its
 /// invariants.
@@ -13,10 +15,10 @@ use crate::{Data, Invariant, InvariantResult, NodeId, Nodes, Observed, Protocol,
 /// use splitbrain::properties::chain::{self, ChainReplication};
 ///
 /// #[data(Default)]
-/// struct Server { chain: Vec<NodeId>, history: Vec<u8>, clean: usize }
+/// struct Server { chain: Vec<NodeId>, history: Vec<u8> }
 ///
 /// #[data]
-/// enum Event { Replied(u8), Reconfigured }
+/// enum Event { Updated(u8), Queried(u8) }
 /// # #[data(Saved)]
 /// # struct Chain;
 /// # impl Protocol for Chain {
@@ -38,21 +40,15 @@ use crate::{Data, Invariant, InvariantResult, NodeId, Nodes, Observed, Protocol,
 ///     fn history(server: &Server) -> &[u8] {
 ///         &server.history
 ///     }
-///     fn clean(server: &Server) -> usize {
-///         server.clean
-///     }
 ///     fn acknowledged(event: &Event) -> Option<u8> {
-///         if let Event::Replied(update) = event { Some(*update) } else { None }
-///     }
-///     fn is_reconfiguration(event: &Event) -> bool {
-///         *event == Event::Reconfigured
+///         if let Event::Updated(update) = event { Some(*update) } else { None }
 ///     }
 /// }
 ///
 /// let scenario = Scenario::new("chain", Chain, 4).with_invariants(chain::invariants());
 /// ```
 pub trait ChainReplication: Protocol {
-    /// An update, or a value that identifies one.
+    /// An update, or a value that identifies one. Two updates must differ.
     type Update: Data + Display;
 
     /// Returns the servers of the current chain, from the head to the tail. Leave out one that is
@@ -62,27 +58,34 @@ pub trait ChainReplication: Protocol {
     /// Returns the updates that a member has applied, in order.
     fn history(state: &Self::State) -> &[Self::Update];
 
-    /// Returns how many of those updates are *clean*: the member knows that the tail has them.
-    fn clean(state: &Self::State) -> usize;
+    /// Returns how many of those updates are *clean*: the member knows that the tail has them. The
+    /// default is 0, for a protocol that does not track that.
+    fn clean(state: &Self::State) -> usize {
+        let _ = state;
+        0
+    }
 
     /// Returns the update, if `event` acknowledges one to a client.
     fn acknowledged(event: &Self::Event) -> Option<Self::Update>;
-
-    /// Returns whether `event` reports that a server starts to act as a member of a new chain.
-    fn is_reconfiguration(event: &Self::Event) -> bool;
 }
 
-/// Returns the invariants of [`ChainReplication`]. For an example, see the trait.
+/// Returns the invariants of [`ChainReplication`], which hold after every step. For an example, see the trait.
 ///
-/// | Name | Requires |
-/// |---|---|
-/// | `update-propagation` | each member's history is a prefix of its predecessor's |
-/// | `clean-is-everywhere` | an update that is clean at one member is present at every member |
-/// | `durability` | a server that acts in a new chain has every acknowledged update |
+/// | Name | Requires | A run that violates it |
+/// |---|---|---|
+/// | `update-propagation` | each member's history is a prefix of its predecessor's | the tail applies update 2, which has overtaken update 1 |
+/// | `clean-is-everywhere` | an update that is clean at one member is present at every member | the head calls an update clean as it forwards it |
+/// | `durability` | every running member has every acknowledged update | the head acknowledges an update before the tail has it |
 ///
-/// The first is from §3 of *Chain Replication for Supporting High Throughput and Availability* (van
-/// Renesse and Schneider, 2004).
+/// They are from §3 of *Chain Replication for Supporting High Throughput and Availability* (van
+/// Renesse and Schneider, 2004), in which only the tail replies. A check without an acknowledgement is vacuous.
+///
+/// They cover neither queries nor progress, such as the resending of updates after a failure. Add a check of
+/// linearizability and a liveness property, as the starter does.
 pub fn invariants<P: ChainReplication>() -> [Invariant<P>; 3] {
+    let durability = acknowledgements::<P>()
+        .check(|_, acknowledged, nodes| check_members::<P>(acknowledged, nodes))
+        .about(Subject::Acknowledgement, Sign::Monitor(|all| all.acknowledged().len() > 0));
     [
         Invariant::nodes(
             "update-propagation",
@@ -94,14 +97,51 @@ pub fn invariants<P: ChainReplication>() -> [Invariant<P>; 3] {
             "An update that is clean at one member of the chain is present at every member.",
             |_, nodes| check_clean::<P>(nodes),
         ),
-        Invariant::history(
+        Invariant::tracking(
             "durability",
-            "Every server that acts in a new layout has every acknowledged update.",
-            Durability::new(),
-            observe_durability,
-        )
-        .requiring_record(),
+            "Every running member of the chain has every acknowledged update.",
+            durability,
+        ),
     ]
+}
+
+/// Returns `local-reads`: a server that would answer a query from its own state has every acknowledged update.
+///
+/// `answers` returns whether a running node would answer a new query at once. It is asked of every node,
+/// and not only of the members. For example, the master removes a slow tail, and the new tail acknowledges an
+/// update. That violates the rule if the old tail has not learned of its removal.
+///
+/// It finds a stale reader before any client sends a query. The strong consistency of §3 of [the paper](invariants) also
+/// forbids reading an update that the tail lacks, which only a check of linearizability finds.
+pub fn local_reads<P: ChainReplication>(
+    answers: impl Fn(NodeId, &Node<P>) -> bool + Clone + Send + Sync + 'static,
+) -> Invariant<P> {
+    let tracker = acknowledgements::<P>()
+        .about(Subject::LocalRead, Sign::Node(Box::new(answers.clone())))
+        .check(move |_, acknowledged, nodes| {
+            for (at, node) in nodes.iter().enumerate() {
+                let id = NodeId::at(at);
+                if node.up && answers(id, node) {
+                    let server = format_args!("{id} would answer a query, but");
+                    check_durable(acknowledged, server, P::history(&node.state))?;
+                }
+            }
+            Ok(())
+        });
+    let description = "A server that would answer a query has every acknowledged update.";
+    Invariant::tracking("local-reads", description, tracker)
+}
+
+/// Returns a tracker whose monitor has the acknowledged updates.
+fn acknowledgements<P: ChainReplication>() -> Tracker<P, Durability<P::Update>> {
+    Tracker::new(Durability::new()).on_observed(|acknowledged, observed| {
+        if let Observed::Event { event, .. } = observed
+            && let Some(update) = P::acknowledged(event)
+        {
+            acknowledged.acknowledge(update);
+        }
+        Ok(())
+    })
 }
 
 /// Returns the members that are up, with their histories.
@@ -128,16 +168,17 @@ fn check_clean<P: ChainReplication>(nodes: &Nodes<P>) -> InvariantResult {
     Ok(())
 }
 
-fn observe_durability<P: ChainReplication>(
-    acknowledged: &mut Durability<P::Update>,
-    observed: &Observed<'_, P>,
+fn check_members<P: ChainReplication>(
+    acknowledged: &Durability<P::Update>,
+    nodes: &Nodes<P>,
 ) -> InvariantResult {
-    let Observed::Event { node, event, state } = observed else { return Ok(()) };
-    if let Some(update) = P::acknowledged(event) {
-        acknowledged.acknowledge(update);
-    }
-    if P::is_reconfiguration(event) {
-        check_durable(acknowledged, node, P::history(state))?;
+    // Usually each history extends the next, and only the tail's must be searched.
+    let mut complete = None;
+    for (id, history) in histories::<P>(nodes).into_iter().rev() {
+        if complete.is_none_or(|complete| !history.starts_with(complete)) {
+            check_durable(acknowledged, id, history)?;
+            complete = Some(history);
+        }
     }
     Ok(())
 }

@@ -37,6 +37,7 @@
 //! scenario.explore().assert_violates("mutual-exclusion");
 //! ```
 
+use std::collections::BTreeSet;
 use std::fmt::Display;
 
 use crate::explain::notation::abbreviate;
@@ -44,7 +45,12 @@ use crate::invariants::{
     Agreement, FencedOperation, FencedOutput, FencedRegister, Linearizable, Monotonic,
     Specification,
 };
-use crate::{Data, Invariant, InvariantError, Node, NodeId, Observed, Protocol, violated};
+use crate::scenario::missed::Subject;
+use crate::scenario::tracker::{Sign, Tracker};
+use crate::{
+    Data, Invariant, InvariantError, InvariantResult, Node, NodeId, Nodes, Observed, Protocol,
+    violated,
+};
 
 pub use crate::invariants::{Fence, Token};
 
@@ -64,13 +70,17 @@ pub trait Fencing: Protocol {
 
     /// Returns the token under which a running node believes that it holds the lock. A lease counts
     /// only until it ends by the node's own [clock](Node::clock).
+    ///
+    /// In a model without clocks, whose leases may end at any time, return `None`. Then replace
+    /// [`mutual_exclusion`] with [`grants_increase`].
     fn held_token(node: &Node<Self>) -> Option<Token>;
 }
 
 /// An event of the lock service, a client or the store.
 ///
 /// A client has one pending request to the store. Emit `Reads` or `Writes` for its first attempt,
-/// and not for a retry. A value is identified by the fence of the write that produced it.
+/// and not for a retry. A value is identified by the [`Fence`] of the write that produced it: its token, and
+/// its number among the writes with that token.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum FencingEvent<H = NodeId> {
     /// The service granted the lock.
@@ -102,7 +112,10 @@ pub enum FencingEvent<H = NodeId> {
     Stored(Fence),
 }
 
-/// Returns all five invariants of this module.
+/// Returns the invariants of this module, apart from [`grants_increase`].
+///
+/// They follow *How to do distributed locking* (Kleppmann, 2016), and the sequencers in §2.4 of *The Chubby
+/// Lock Service* (Burrows, 2006). A check in which no run grants two tokens is vacuous.
 ///
 /// For an example, see the [module](self).
 pub fn invariants<P: Fencing>() -> [Invariant<P>; 5] {
@@ -116,22 +129,47 @@ pub fn invariants<P: Fencing>() -> [Invariant<P>; 5] {
 }
 
 /// Returns `one-holder-per-token`: no token is granted to two clients.
+///
+/// A service violates it if it grants token 1, restarts without its counter, and grants token 1 to another client.
+/// For the source, see [`invariants`].
 pub fn one_holder_per_token<P: Fencing>() -> Invariant<P> {
-    Invariant::history(
-        "one-holder-per-token",
-        "A token is issued to at most one client, ever.",
-        Agreement::<Token, P::Holder>::new(),
-        |holders, observed| match event_in(observed) {
-            Some((_, FencingEvent::Granted { token, holder })) => {
-                holders.agree_named("token", "holder", token, holder)
+    let tracker = Tracker::new(Holders::<P>::new())
+        .on_observed(|holders, observed| match grant_in(observed) {
+            Some((token, holder)) => holders.agree_named("token", "holder", token, holder),
+            None => Ok(()),
+        })
+        .about(Subject::TwoGrants, Sign::Monitor(|holders| holders.iter().len() > 1));
+    let description = "A token is issued to at most one client, ever.";
+    Invariant::tracking("one-holder-per-token", description, tracker)
+}
+
+/// Returns `grants-increase`: each new token is greater than all that were granted before. A token may be
+/// granted again, for example in the reply to a retry.
+///
+/// A service that grants 2 and then 1 violates it. The source is [Kleppmann's article](invariants).
+///
+/// It is optional, because a correct service may announce an expired grant late, for example after a
+/// failover. So emit `Granted` where the token is chosen. With clocks, [`mutual_exclusion`] finds the harmful cases.
+pub fn grants_increase<P: Fencing>() -> Invariant<P> {
+    let tracker = Tracker::<P, BTreeSet<Token>>::new(BTreeSet::new())
+        .on_observed(|granted, observed| {
+            let Some((token, _)) = grant_in(observed) else { return Ok(()) };
+            match (granted.insert(token), granted.last()) {
+                (true, Some(&greatest)) if token < greatest => {
+                    violated(format!("token {token} is granted after token {greatest}"))
+                }
+                _ => Ok(()),
             }
-            _ => Ok(()),
-        },
-    )
-    .requiring_record()
+        })
+        .about(Subject::TwoGrants, Sign::Monitor(|granted| granted.len() > 1));
+    let description = "Each new token is greater than all that were granted before.";
+    Invariant::tracking("grants-increase", description, tracker)
 }
 
 /// Returns `tokens-never-decrease`: the store accepts writes only in fencing order.
+///
+/// A store violates it if it accepts a write with token 2, and then a delayed one with token 1. For the
+/// source, see [`invariants`].
 pub fn tokens_never_decrease<P: Fencing>() -> Invariant<P> {
     Invariant::history(
         "tokens-never-decrease",
@@ -149,29 +187,57 @@ pub fn tokens_never_decrease<P: Fencing>() -> Invariant<P> {
     .requiring_record()
 }
 
-/// Returns `mutual-exclusion`: at most one running node has a [held token](Fencing::held_token).
+/// Returns `mutual-exclusion`: at most one running node has a [held token](Fencing::held_token), and
+/// no greater token has been granted to another client. A renewal may give the same client a new token.
 ///
-/// With leases, only this invariant depends on a bound on clock skew. Leave it out to check that
-/// fencing alone protects the store.
+/// A service violates it if it grants token 2 while the lease of token 1 still lasts by its holder's clock.
+/// The source is *Leases* (Gray and Cheriton, 1989).
+///
+/// With leases, only this invariant depends on a bound on clock skew. To check that fencing alone
+/// protects the store, replace it with [`grants_increase`], because no other rule orders the grants.
 pub fn mutual_exclusion<P: Fencing>() -> Invariant<P> {
-    Invariant::nodes(
-        "mutual-exclusion",
-        "At any moment at most one client believes, by its own clock, that it holds the lock.",
-        |_, nodes| {
-            let running = nodes.iter().enumerate().filter(|(_, node)| node.up);
-            let mut holders =
-                running.filter_map(|(index, node)| Some((NodeId::at(index), P::held_token(node)?)));
-            match (holders.next(), holders.next()) {
-                (Some((one, first)), Some((other, second))) => violated(format!(
-                    "{one} (token {first}) and {other} (token {second}) both believe to hold the lock"
-                )),
-                _ => Ok(()),
+    let tracker = Tracker::<P, Holders<P>>::new(Agreement::new())
+        .on_observed(|granted, observed| {
+            if let Some((token, holder)) = grant_in(observed) {
+                // A second holder of a token is for `one-holder-per-token` to report.
+                let _ = granted.agree(token, holder);
             }
-        },
-    )
+            Ok(())
+        })
+        .check(|_, granted, nodes| check_holders::<P>(granted, nodes))
+        .about(Subject::HeldToken, Sign::Node(Box::new(|_, node| P::held_token(node).is_some())));
+    let description = "At most one client believes, by its own clock, that it holds the lock, and \
+                       no other was granted a greater token.";
+    Invariant::tracking("mutual-exclusion", description, tracker)
+}
+
+/// The client to which each token was granted.
+type Holders<P> = Agreement<Token, <P as Fencing>::Holder>;
+
+fn check_holders<P: Fencing>(granted: &Holders<P>, nodes: &Nodes<P>) -> InvariantResult {
+    let running = nodes.iter().enumerate().filter(|(_, node)| node.up);
+    let mut holders =
+        running.filter_map(|(index, node)| Some((NodeId::at(index), P::held_token(node)?)));
+    let Some((one, first)) = holders.next() else { return Ok(()) };
+    if let Some((other, second)) = holders.next() {
+        return violated(format!(
+            "{one} (token {first}) and {other} (token {second}) both believe to hold the lock"
+        ));
+    }
+
+    let mut greater = granted.iter().rev().take_while(|(token, _)| **token > first);
+    match greater.find(|(_, holder)| granted.get(&first) != Some(holder)) {
+        Some((token, holder)) => violated(format!(
+            "{one} believes that it holds the lock with token {first}, but {holder} was granted token {token}"
+        )),
+        None => Ok(()),
+    }
 }
 
 /// Returns `store-linearizable`: the clients' requests are linearizable as a [`FencedRegister`].
+///
+/// A store violates it if it confirms a write, and a later read finds the value before it. The source is
+/// *Linearizability* (Herlihy and Wing, 1990).
 pub fn store_linearizable<P: Fencing>() -> Invariant<P> {
     Invariant::history(
         "store-linearizable",
@@ -201,7 +267,8 @@ pub fn store_linearizable<P: Fencing>() -> Invariant<P> {
 /// Returns `updates-add-up`: reading, modifying and writing the value under the lock is atomic.
 ///
 /// Each write must take effect on the value that its client has read, as a compare-and-swap would.
-/// A store that checks the tokens of writes, but not those of reads, violates only this invariant.
+/// A store that checks the tokens of writes, but not those of reads, violates only this invariant:
+/// token 2 reads, token 1 writes, and token 2 overwrites that. The source is [linearizability](store_linearizable).
 pub fn updates_add_up<P: Fencing>() -> Invariant<P> {
     Invariant::history(
         "updates-add-up",
@@ -245,6 +312,12 @@ pub fn updates_add_up<P: Fencing>() -> Invariant<P> {
             Ok(())
         },
     )
+}
+
+/// Returns the token and the holder, if an observation is a grant.
+fn grant_in<P: Fencing>(observed: &Observed<'_, P>) -> Option<(Token, P::Holder)> {
+    let (_, FencingEvent::Granted { token, holder }) = event_in(observed)? else { return None };
+    Some((token, holder))
 }
 
 /// Converts an observation to an event of a node, if it is one.

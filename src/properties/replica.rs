@@ -1,10 +1,9 @@
 //! Invariants of leader-based replicated logs, for any protocol that exposes a [`Replica`] view.
 
 use crate::adapters::{Keyed, Machine, Replayed};
-use crate::properties::replicated_log::{
-    self, Mismatch, compacted_log_matching, election_safety, leader_completeness,
-};
-use crate::{Goal, Invariant, Outbox, Protocol};
+use crate::properties::figure_3::{self, Log, Source};
+use crate::properties::replicated_log::{self, Mismatch, compacted_log_matching};
+use crate::{Goal, Invariant, NodeId, Outbox, Protocol};
 
 /// A node's view of a replicated log.
 ///
@@ -65,10 +64,6 @@ pub enum ReplicaEvent {
 }
 
 impl ReplicaEvent {
-    fn elected(&self) -> Option<u64> {
-        if let ReplicaEvent::Leads { term } = *self { Some(term) } else { None }
-    }
-
     fn committed(&self) -> Option<(usize, u64)> {
         if let ReplicaEvent::Committed { place, entry } = *self {
             Some((place, entry))
@@ -94,14 +89,10 @@ impl Replica {
     }
 }
 
-/// Returns the invariants of a replicated log with one leader per term: election safety, log
-/// matching, leader completeness and state machine safety.
-///
-/// They are from Figure 3 of *In Search of an Understandable Consensus Algorithm* (Ongaro and
-/// Ousterhout, 2014).
-pub fn log_invariants<P: Protocol<State: AsReplica, Event = ReplicaEvent>>() -> [Invariant<P>; 4] {
+/// Returns the [five rules](replicated_log::invariants) of a replicated log with one leader per term.
+pub fn log_invariants<P: Protocol<State: AsReplica, Event = ReplicaEvent>>() -> [Invariant<P>; 5] {
     [
-        election_safety(ReplicaEvent::elected),
+        figure_3::election_safety::<P, OfReplica>(),
         // The number of an entry is both its term and its content.
         compacted_log_matching::<P, ()>(
             |_| 0,
@@ -113,26 +104,47 @@ pub fn log_invariants<P: Protocol<State: AsReplica, Event = ReplicaEvent>>() -> 
                 )
             },
         ),
-        leader_completeness::<P, usize, u64, u64>(
-            ReplicaEvent::elected,
-            |event, state| {
-                let (index, entry) = event.committed()?;
-                let Replica { term, leads, .. } = state.replica();
-                leads.then_some((index, entry, term))
-            },
-            |state, index, entry| state.replica().log.get(index - 1) == Some(entry),
-        ),
-        state_machine_safety(),
+        figure_3::leader_completeness::<P, OfReplica>(),
+        figure_3::state_machine_safety::<P, OfReplica>(),
+        figure_3::leader_append_only::<P, OfReplica>(),
     ]
+}
+
+/// Reads a log through [`AsReplica`].
+struct OfReplica;
+
+impl<P: Protocol<State: AsReplica, Event = ReplicaEvent>> Source<P> for OfReplica {
+    type Entry = u64;
+
+    fn leads(state: &P::State) -> Option<u64> {
+        let Replica { term, leads, .. } = state.replica();
+        leads.then_some(term)
+    }
+    fn commit_index(state: &P::State) -> usize {
+        state.replica().committed
+    }
+    fn log(state: &P::State, last: usize) -> Log<u64> {
+        let mut entries = state.replica().log;
+        entries.truncate(last);
+        Log { compacted: 0, entries }
+    }
+    fn committed(event: &ReplicaEvent, _: &P::State) -> Option<(usize, u64)> {
+        event.committed()
+    }
+    fn conflict(_: NodeId, index: usize, first: &u64, second: &u64) -> String {
+        describe_conflict(index, *first, *second)
+    }
+}
+
+fn describe_conflict(index: usize, first: u64, second: u64) -> String {
+    format!("place {index} has two committed entries: {first}, then {second}")
 }
 
 /// Returns the invariant that no two nodes commit different entries at the same index.
 pub fn state_machine_safety<P: Protocol<Event = ReplicaEvent>>() -> Invariant<P> {
     replicated_log::state_machine_safety::<P, usize, u64>(
         |event, _| event.committed(),
-        |_, index, first, second| {
-            format!("place {index} has two committed entries: {first}, then {second}")
-        },
+        |_, index, first, second| describe_conflict(*index, *first, *second),
     )
 }
 

@@ -1,28 +1,26 @@
 //! One leader per term, and the rules of a replicated log.
 //!
-//! Implement [`ReplicatedLog`] and add its [`invariants`]. If only some rules apply, as in a protocol
-//! that elects leaders but has no log, call their functions instead.
+//! Implement [`ReplicatedLog`] and add its [`invariants`]. If a protocol has no such log, for example
+//! because it only elects leaders, call the functions for single rules, which read its events.
 
 use std::fmt::Display;
 
 use crate::invariants::{Agreement, LeaderCompleteness, common_prefix};
-use crate::{Data, Invariant, NodeId, Observed, Protocol, violated};
+use crate::properties::figure_3::{self, Source};
+use crate::scenario::missed::Subject;
+use crate::scenario::tracker::{Sign, Tracker};
+use crate::util::changes::difference;
+use crate::{Data, Invariant, Node, NodeId, Observed, Protocol, violated};
 
 /// A protocol in which a leader replicates a log, as in Raft. [`invariants`] returns its
-/// invariants.
-///
-/// Emit an event when a node wins an election, and one for each entry that a node learns to be
-/// committed. Indexes start at 1.
+/// invariants. They read the nodes after every step, and need no events. Indexes start at 1.
 ///
 /// ```
 /// # use splitbrain::*;
 /// use splitbrain::properties::replicated_log::{self, ReplicatedLog};
 ///
 /// #[data(Default)]
-/// struct Server { term: u64, leads: bool, log: Vec<(u64, char)> }
-///
-/// #[data]
-/// enum Event { Elected(u64), Committed(usize) }
+/// struct Server { term: u64, leads: bool, log: Vec<(u64, char)>, commit: usize }
 /// # #[data(Saved)]
 /// # struct Raft;
 /// # impl Protocol for Raft {
@@ -30,7 +28,7 @@ use crate::{Data, Invariant, NodeId, Observed, Protocol, violated};
 /// #     type Message = ();
 /// #     type Timer = Nothing;
 /// #     type Input = Nothing;
-/// #     type Event = Event;
+/// #     type Event = Nothing;
 /// #     fn start(&self, _: &mut Outbox<Self>) -> Server { Server::default() }
 /// #     fn on_message(&self, _: &mut Server, _: NodeId, _: (), _: &mut Outbox<Self>) {}
 /// # }
@@ -38,18 +36,14 @@ use crate::{Data, Invariant, NodeId, Observed, Protocol, violated};
 /// impl ReplicatedLog for Raft {
 ///     type Entry = (u64, char);
 ///
-///     fn elected(event: &Event) -> Option<u64> {
-///         if let Event::Elected(term) = event { Some(*term) } else { None }
-///     }
-///     fn committed(event: &Event, server: &Server) -> Option<(usize, (u64, char))> {
-///         let Event::Committed(index) = *event else { return None };
-///         Some((index, server.log[index - 1]))
-///     }
 ///     fn leads(server: &Server) -> Option<u64> {
 ///         server.leads.then_some(server.term)
 ///     }
 ///     fn log(server: &Server) -> Vec<(u64, &(u64, char))> {
 ///         server.log.iter().map(|entry| (entry.0, entry)).collect()
+///     }
+///     fn commit_index(server: &Server) -> usize {
+///         server.commit
 ///     }
 /// }
 ///
@@ -59,18 +53,29 @@ pub trait ReplicatedLog: Protocol {
     /// An entry of the log. Include its term, so that equal commands of different terms differ.
     type Entry: Data;
 
-    /// Returns the term that the node has won, if `event` reports an election.
-    fn elected(event: &Self::Event) -> Option<u64>;
-
-    /// Returns the index and the entry, if `event` reports a commit. `state` is that at the end of
-    /// the handler.
-    fn committed(event: &Self::Event, state: &Self::State) -> Option<(usize, Self::Entry)>;
-
-    /// Returns the node's term, if it is the leader.
+    /// Returns the node's term, if it is the leader. Whatever it then knows to be committed counts as committed
+    /// in that term or earlier, so a leader must step down before it learns of a later leader's commits.
     fn leads(state: &Self::State) -> Option<u64>;
 
     /// Returns the entries of the node's log in order, each with its term.
     fn log(state: &Self::State) -> Vec<(u64, &Self::Entry)>;
+
+    /// Returns the number of entries that the node knows to be committed, including the
+    /// [compacted](Self::compacted) ones. The default is 0, so implement this or [`committed`](Self::committed).
+    fn commit_index(state: &Self::State) -> usize {
+        let _ = state;
+        0
+    }
+
+    /// Returns the index and the entry, if `event` reports a commit. `state` is that at the end of
+    /// the handler.
+    ///
+    /// It counts in addition to the commit index. Use it if entries are committed out of order, or if a
+    /// single step may append, commit and compact one.
+    fn committed(event: &Self::Event, state: &Self::State) -> Option<(usize, Self::Entry)> {
+        let _ = (event, state);
+        None
+    }
 
     /// Returns the number of entries before [`log`](Self::log) that a snapshot has replaced. The
     /// invariants assume that those are right. The default is 0.
@@ -80,31 +85,108 @@ pub trait ReplicatedLog: Protocol {
     }
 }
 
-/// Returns the invariants of a [`ReplicatedLog`]: [`election_safety`], [`log_matching`],
-/// [`leader_completeness`] and [`state_machine_safety`].
+/// Returns the five rules of Figure 3 of *In Search of an Understandable Consensus Algorithm* (Ongaro and
+/// Ousterhout, 2014). For an example, see [`ReplicatedLog`].
 ///
-/// They are from Figure 3 of *In Search of an Understandable Consensus Algorithm* (Ongaro and
-/// Ousterhout, 2014). For an example, see the trait.
-pub fn invariants<P: ReplicatedLog>() -> [Invariant<P>; 4] {
-    let committed_by_leader = |event: &P::Event, state: &P::State| {
-        let term = P::leads(state)?;
-        P::committed(event, state).map(|(index, entry)| (index, entry, term))
-    };
-    let has_entry = |state: &P::State, index: &usize, entry: &P::Entry| {
-        let Some(position) = index.checked_sub(P::compacted(state) + 1) else { return true };
-        P::log(state).get(position).is_some_and(|(_, stored)| *stored == entry)
-    };
+/// | Name | Requires | A run that violates it |
+/// |---|---|---|
+/// | `election-safety` | a term has at most one leader, ever | n0 leads term 1 and crashes, and then n1 leads term 1 |
+/// | `log-matching` | two logs with an entry of the same index and term are identical up to there | the terms of n0's log are 1, 3, and those of n1's are 2, 3 |
+/// | `leader-completeness` | an entry committed in one term is in the log of every leader of a later term | n1 leads term 2 with an empty log, and then n0 commits an entry in term 1 |
+/// | `state-machine-safety` | all nodes commit the same entry at an index, and none replaces it | n0 commits `a` at index 1 and restarts, and then n1 commits `b` there |
+/// | `leader-append-only` | a leader never overwrites or deletes an entry, except by a snapshot | a leader drops its last entry after a timeout |
+///
+/// A check in which no node leads and no entry is committed is vacuous. For reads that bypass the
+/// log, add [`exclusive_lease`] or a check of linearizability.
+pub fn invariants<P: ReplicatedLog>() -> [Invariant<P>; 5] {
     [
-        election_safety(P::elected),
+        figure_3::election_safety::<P, Declared>(),
         compacted_log_matching(P::compacted, P::log, name_nodes),
-        leader_completeness(P::elected, committed_by_leader, has_entry),
-        state_machine_safety(P::committed, |node, index, first, second| {
-            format!("{node} commits {second:?} at index {index}, where {first:?} was committed")
-        }),
+        figure_3::leader_completeness::<P, Declared>(),
+        figure_3::state_machine_safety::<P, Declared>(),
+        figure_3::leader_append_only::<P, Declared>(),
     ]
 }
 
-/// Returns the invariant `election-safety`: at most one leader is elected in a term.
+/// The length up to which a reason need not say where two entries differ.
+const SHORT_ENTRY: usize = 40;
+
+/// Reads a log through [`ReplicatedLog`].
+struct Declared;
+
+impl<P: ReplicatedLog> Source<P> for Declared {
+    type Entry = P::Entry;
+
+    fn leads(state: &P::State) -> Option<u64> {
+        P::leads(state)
+    }
+    fn commit_index(state: &P::State) -> usize {
+        P::commit_index(state)
+    }
+    fn log(state: &P::State, last: usize) -> figure_3::Log<P::Entry> {
+        let (compacted, mut entries) = (P::compacted(state), Vec::new());
+        if last > compacted {
+            let log = P::log(state);
+            // An iterator costs several calls for each entry in an unoptimised crate.
+            let mut rest = &log[..log.len().min(last - compacted)];
+            entries.reserve(rest.len());
+            while let [(_, entry), later @ ..] = rest {
+                entries.push(P::Entry::clone(entry));
+                rest = later;
+            }
+        }
+        figure_3::Log { compacted, entries }
+    }
+    fn committed(event: &P::Event, state: &P::State) -> Option<(usize, P::Entry)> {
+        P::committed(event, state)
+    }
+    fn conflict(node: NodeId, index: usize, first: &P::Entry, second: &P::Entry) -> String {
+        let reason =
+            format!("{node} commits {second:?} at index {index}, where {first:?} was committed");
+        match format!("{first:?}").len() {
+            ..=SHORT_ENTRY => reason,
+            _ => format!("{reason} ({})", difference(first, second)),
+        }
+    }
+}
+
+/// Returns `exclusive-lease`: a leader would answer a read from its own state only until a later leader is elected.
+///
+/// `answers` returns whether a running leader would answer a new read at once, usually by its
+/// [clock](Node::clock). For example, n0 leads term 1 with a lease until time 5, and n1 wins term 2 while
+/// n0's clock reads 4. That violates the rule before any read is stale, so a search finds it early.
+///
+/// The source is §6.4.1 of *Consensus: Bridging Theory and Practice* (Ongaro, 2014). The rule does not
+/// apply to ReadIndex, whose reads need only the writes that were acknowledged before they began.
+pub fn exclusive_lease<P: ReplicatedLog>(
+    answers: impl Fn(&Node<P>) -> bool + Clone + Send + Sync + 'static,
+) -> Invariant<P> {
+    let lease = move |node: &Node<P>| P::leads(&node.state).filter(|_| node.up && answers(node));
+    let is_held = lease.clone();
+
+    let tracker = Tracker::<P, u64>::new(0)
+        .on_change(P::leads, |highest, change| {
+            *highest = change.after.unwrap_or(0).max(*highest);
+            Ok(())
+        })
+        .check(move |_, highest, nodes| {
+            for (at, node) in nodes.iter().enumerate() {
+                if let Some(term) = lease(node).filter(|term| term < highest) {
+                    return violated(format!(
+                        "{} would answer a read in term {term}, although term {highest} has had a leader",
+                        NodeId::at(at)
+                    ));
+                }
+            }
+            Ok(())
+        })
+        .about(Subject::LocalRead, Sign::Node(Box::new(move |_, node| is_held(node).is_some())));
+    let description = "A leader answers reads locally only until a later leader is elected.";
+    Invariant::tracking("exclusive-lease", description, tracker)
+}
+
+/// Returns the invariant `election-safety`: at most one leader is elected in a term. If n0 and then n1
+/// report that they have won term 1, that violates it. Like the other rules, it is from Figure 3 of the [Raft paper](invariants).
 ///
 /// `elected` returns the term, ballot or view that an event reports as won. Like the arguments of
 /// the other rules, it should be a function or a closure that
@@ -123,7 +205,7 @@ pub fn election_safety<P: Protocol, T: Data + Display>(
 ) -> Invariant<P> {
     Invariant::<P>::history_capturing(
         "election-safety",
-        "At most one leader is elected in a term.",
+        figure_3::ELECTION_SAFETY,
         Agreement::<T, NodeId>::new(),
         move |leaders, observed| {
             let Observed::Event { node, event, .. } = observed else { return Ok(()) };
@@ -135,7 +217,8 @@ pub fn election_safety<P: Protocol, T: Data + Display>(
 }
 
 /// Returns the invariant `log-matching`: two logs that have an entry with the same index and term
-/// are identical up to that entry.
+/// are identical up to that entry. Logs with the terms 1, 3 and 2, 3 violate it. The source is the
+/// [Raft paper](invariants).
 ///
 /// `log` returns a node's entries from the first, each with its term.
 ///
@@ -182,8 +265,10 @@ pub(super) struct Mismatch {
     pub(super) same_at: usize,
 }
 
-fn name_nodes(Mismatch { nodes: [one, other], same_at, .. }: Mismatch) -> String {
-    format!("{one} and {other} have entry {same_at} of the same term, and differ up to there")
+fn name_nodes(Mismatch { nodes: [one, other], diverged_at, same_at, .. }: Mismatch) -> String {
+    format!(
+        "{one} and {other} have entry {same_at} of the same term, and differ at entry {diverged_at}"
+    )
 }
 
 fn first_mismatch<E: PartialEq>(logs: &[Log<'_, E>]) -> Option<Mismatch> {
@@ -205,7 +290,8 @@ fn first_mismatch<E: PartialEq>(logs: &[Log<'_, E>]) -> Option<Mismatch> {
 }
 
 /// Returns the invariant `leader-completeness`: an entry committed in one term is in the log of every
-/// leader of a later term.
+/// leader of a later term. If n0 commits an entry in term 1, and n1 wins term 2 without it, that violates
+/// it. The source is the [Raft paper](invariants).
 ///
 /// `elected` is as for [`election_safety`]. `committed` returns the index, the entry and the term of
 /// the *leader*, if an event reports that a leader has committed an entry. `has_entry` returns whether
@@ -213,8 +299,8 @@ fn first_mismatch<E: PartialEq>(logs: &[Log<'_, E>]) -> Option<Mismatch> {
 ///
 /// A leader may learn of its election after a later leader has committed entries. It need not have those.
 ///
-/// It checks a leader when that is elected. If a deposed leader commits an entry only afterwards,
-/// [`state_machine_safety`] reports that once another entry is committed in its place.
+/// It checks a leader only when that is elected, and so misses a later commit by a deposed leader. The rule
+/// in [`invariants`] does not.
 ///
 /// ```
 /// use splitbrain::{Invariant, Protocol, data, properties::replicated_log::leader_completeness};
@@ -241,7 +327,7 @@ pub fn leader_completeness<P: Protocol, I: Data + Display, E: Data, T: Data + Di
 ) -> Invariant<P> {
     Invariant::<P>::history_capturing(
         "leader-completeness",
-        "An entry committed in one term is in the log of every leader of a later term.",
+        figure_3::LEADER_COMPLETENESS,
         LeaderCompleteness::<I, E, T>::new(),
         move |monitor, observed| {
             let Observed::Event { node, event, state } = observed else { return Ok(()) };
@@ -256,6 +342,7 @@ pub fn leader_completeness<P: Protocol, I: Data + Display, E: Data, T: Data + Di
 }
 
 /// Returns the invariant `state-machine-safety`: no two nodes apply different entries at the same index.
+/// If n0 applies `a` at index 1, and n1 `b`, that violates it. The source is the [Raft paper](invariants).
 ///
 /// `applied` returns the index and the entry, if an event reports that a node has committed or applied
 /// one. `reason` words a violation, given the node, the index, the earlier entry and the node's entry.
@@ -277,7 +364,7 @@ pub fn state_machine_safety<P: Protocol, I: Data, E: Data>(
 ) -> Invariant<P> {
     Invariant::<P>::history_capturing(
         "state-machine-safety",
-        "No two servers ever apply different entries at the same log index.",
+        figure_3::STATE_MACHINE_SAFETY,
         Agreement::<I, E>::new(),
         move |entries, observed| {
             let Observed::Event { node, event, state } = observed else { return Ok(()) };

@@ -54,7 +54,7 @@ impl KnownViolation {
         scenario: &Scenario<P>,
         found: &Violation,
     ) -> Option<&'a KnownViolation> {
-        known.into_iter().find(|known| known.matches(scenario, found))
+        known.into_iter().find(|known| !found.is_ambiguity() && known.matches(scenario, found))
     }
 
     fn matches<P: Protocol>(&self, scenario: &Scenario<P>, found: &Violation) -> bool {

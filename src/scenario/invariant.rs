@@ -19,7 +19,7 @@ use crate::scenario::{CheckFactory, ConvergenceRules, FunctionId, RecoveryRules,
 
 pub use crate::scenario::goal::Goal;
 pub(crate) use crate::scenario::goal::GoalCondition;
-pub(crate) use crate::scenario::monitor::Monitor;
+pub(crate) use crate::scenario::monitor::{Earlier, LastView, Monitor, downcast};
 pub use crate::scenario::monitor::{MonitorState, Observed};
 
 /// The name of the built-in invariant that no handler panics.
@@ -38,6 +38,8 @@ pub const DETERMINISTIC: &str = "deterministic";
 /// - [`nodes`](Invariant::nodes): safety of all nodes together.
 /// - [`history`](Invariant::history): safety of the sequence of inputs and events, such as
 ///   linearizability.
+/// - [`tracking`](Invariant::tracking): safety of how the nodes change, or of the history and the
+///   nodes together.
 /// - [`world`](Invariant::world): safety of the nodes and the messages in flight.
 /// - [`quiescent`](Invariant::quiescent): holds whenever no message can be delivered.
 /// - [`responds`](Invariant::responds): every request is answered after faults stop.
@@ -177,11 +179,13 @@ pub enum InvariantKind {
     /// A liveness property of a transition system; see
     /// [`Scenario::temporal`](crate::Scenario::temporal).
     Temporal,
+    /// Created by [`Invariant::tracking`], with a view or a predicate.
+    Tracking,
 }
 
 impl InvariantKind {
     /// Returns the name of the kind in JSON reports: `node`, `nodes`, `world`, `quiet`, `settles`,
-    /// `recovers`, `temporal` or `history`.
+    /// `recovers`, `temporal`, `history` or `tracking`.
     pub fn as_str(self) -> &'static str {
         match self {
             InvariantKind::Node => "node",
@@ -192,6 +196,7 @@ impl InvariantKind {
             InvariantKind::Recovers => "recovers",
             InvariantKind::Temporal => "temporal",
             InvariantKind::History => "history",
+            InvariantKind::Tracking => "tracking",
         }
     }
 }
@@ -652,6 +657,9 @@ impl<P: Protocol> Invariant<P> {
             Scope::Recovers(..) => InvariantKind::Recovers,
             Scope::Temporal(_) => InvariantKind::Temporal,
             Scope::History(_) if self.responses.is_some() => InvariantKind::Recovers,
+            Scope::History(_) if self.follows_nodes() || self.checks_monitor() => {
+                InvariantKind::Tracking
+            }
             Scope::History(_) => InvariantKind::History,
         }
     }

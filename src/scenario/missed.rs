@@ -87,13 +87,37 @@ pub enum Subject {
     Observation,
     /// An observation that the monitor records, for the [ready-made ones](crate::properties).
     Record,
+    /// A change of a view, for a [`Tracker`](crate::properties::Tracker) of your own.
+    Change,
     /// A completed operation, for a monitor that checks linearizability.
     Operation,
     /// An obligation, for [`responds`](crate::Invariant::responds).
     Obligation,
     /// A step that changes the abstract state, for a refinement.
     AbstractStep,
+    /// A leader, for a [replicated log](crate::properties::replicated_log).
+    Leader,
+    /// A committed entry, for a replicated log.
+    Commit,
+    /// Two grants in one run, for [fencing](crate::properties::fencing).
+    TwoGrants,
+    /// A node that holds a token, for `mutual-exclusion`.
+    HeldToken,
+    /// Replicas with different updates, for [convergence](crate::properties::convergence).
+    DifferentUpdates,
+    /// An acknowledged update, for a [chain](crate::properties::chain).
+    Acknowledgement,
+    /// A node that would answer a read from its own state, for `exclusive-lease` and `local-reads`.
+    LocalRead,
 }
+
+/// The subjects of each family of ready-made properties. A family says nothing unless one of them occurs.
+const FAMILIES: [&[Subject]; 4] = [
+    &[Subject::Leader, Subject::Commit],
+    &[Subject::TwoGrants],
+    &[Subject::DifferentUpdates],
+    &[Subject::Acknowledgement],
+];
 
 /// How much of a scenario a method has seen, and so what a miss means.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -115,16 +139,21 @@ impl<P: Protocol> Scenario<P> {
         seen: Seen,
         only: Option<&str>,
     ) -> Vec<&'m Missed> {
-        let mut with_subject = self.invariants.iter().filter(|invariant| {
-            invariant.subject().is_some() && only.is_none_or(|only| only == invariant.name)
-        });
-        let is_all_idle = with_subject
-            .all(|invariant| missed.iter().any(|miss| miss.is_subject_of(invariant.name)));
+        // Whether no checked property with a subject of this `family`, or with any subject, is exercised.
+        let are_idle = |family: Option<&&[Subject]>| {
+            let mut members = self.invariants.iter().filter(|invariant| {
+                invariant.subject().is_some_and(|own| family.is_none_or(|all| all.contains(&own)))
+                    && only.is_none_or(|only| only == invariant.name)
+            });
+            members.all(|invariant| missed.iter().any(|miss| miss.is_subject_of(invariant.name)))
+        };
 
         let is_decisive = |miss: &&Missed| match miss {
             _ if miss.is_needed_by_copies() => true,
             _ if seen == Seen::Copy => false,
-            Missed::Subject { .. } => is_all_idle,
+            Missed::Subject { subject, .. } => {
+                are_idle(FAMILIES.iter().find(|family| family.contains(subject)))
+            }
             Missed::AnyAnswer => true,
             // The user has not written the scripts that stand in for a strategy.
             Missed::Inputs { is_guarded, .. } => {
@@ -204,13 +233,36 @@ impl Missed {
             Missed::AnyAnswer => {
                 "an answer must name its client, and the number of its request, counted from 0"
             }
-            Missed::Subject { subject: Subject::Observation | Subject::Record, .. } => {
+            Missed::Subject { subject, .. } => return subject.advice(),
+            Missed::Goal(_) | Missed::Answer { .. } | Missed::Other(_) => return None,
+        })
+    }
+}
+
+impl Subject {
+    fn advice(self) -> Option<&'static str> {
+        Some(match self {
+            Subject::Observation | Subject::Record => {
                 "a monitor sees only inputs, crashes, restarts and the events that a handler emits"
             }
-            Missed::Subject { subject: Subject::Operation, .. } => {
+            Subject::Operation => {
                 "an operation needs a request, an `invoke`, and a `respond` for the same client"
             }
-            Missed::Goal(_) | Missed::Answer { .. } | Missed::Subject { .. } | Missed::Other(_) => {
+            Subject::Leader => "a leader is a node for which `ReplicatedLog::leads` returns a term",
+            Subject::Commit => {
+                "an entry is committed once `ReplicatedLog::commit_index` includes it"
+            }
+            Subject::TwoGrants => {
+                "`Fencing::fencing_event` must return `Granted` for two tokens in one run"
+            }
+            Subject::HeldToken => "a node holds a token while `Fencing::held_token` returns it",
+            Subject::DifferentUpdates => {
+                "a step must change the updates in `Convergence::objects`, with two replicas or more"
+            }
+            Subject::Acknowledgement => {
+                "`ChainReplication::acknowledged` must return the update of some event"
+            }
+            Subject::Change | Subject::LocalRead | Subject::Obligation | Subject::AbstractStep => {
                 return None;
             }
         })
@@ -254,6 +306,16 @@ impl fmt::Display for Missed {
                 Subject::AbstractStep => {
                     write!(f, "a step that changes the abstract state of `{property}`")
                 }
+                Subject::Change => write!(f, "a step that changes the view of `{property}`"),
+                Subject::Leader => write!(f, "a leader for `{property}`"),
+                Subject::Commit => write!(f, "a committed entry for `{property}`"),
+                Subject::TwoGrants => write!(f, "a second grant for `{property}`"),
+                Subject::HeldToken => write!(f, "a held token for `{property}`"),
+                Subject::DifferentUpdates => {
+                    write!(f, "replicas with different updates for `{property}`")
+                }
+                Subject::Acknowledgement => write!(f, "an acknowledged update for `{property}`"),
+                Subject::LocalRead => write!(f, "a node that would answer a read for `{property}`"),
             },
             Missed::Other(text) => f.write_str(text),
         }

@@ -10,6 +10,7 @@
 //! - `invariant`, `goal`: what must hold and be reached.
 //! - `closures`: their constructors for closures that capture values; `capturing`: detects those.
 //! - `monitor`: the state of history invariants; `incremental`: faster checks for simulation.
+//! - `tracker`: invariants of the history and the nodes together.
 //! - `refinement`: mappings to a specification.
 //! - `recovery`: the assumptions after faults stop; `responses`: the obligations to meet then.
 //! - `acceptance`: the property that a scripted input is accepted again then.
@@ -74,6 +75,7 @@ mod step_monitor;
 pub(crate) mod summary;
 pub(crate) mod temporal;
 pub(crate) mod text;
+pub(crate) mod tracker;
 pub(crate) mod undecided;
 pub(crate) mod unreplayable;
 mod validate;

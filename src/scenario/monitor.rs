@@ -7,11 +7,13 @@ use std::hash::{Hash, Hasher};
 
 use splitbrain_invariants::{InvariantResult, completed_operations};
 
-use crate::protocol::{ClientId, Data, Embeds, NodeId, Protocol, World};
-use crate::scenario::invariant::inner_nodes;
+use crate::protocol::node::try_user_code;
+use crate::protocol::{ClientId, Data, Embeds, Node, NodeId, Nodes, Protocol, Shared, World};
+use crate::scenario::invariant::{inner_nodes, nodes_in};
 use crate::scenario::missed::Subject;
 use crate::scenario::responses::AnyObligations;
-use crate::scenario::{AbstractState, Claims, Reason, RefinementKind};
+use crate::scenario::tracker::Cause;
+use crate::scenario::{AbstractState, CheckResult, Claims, Reason, RefinementKind};
 
 /// An externally visible occurrence at a node. [History invariants](crate::Invariant::history) and
 /// [goals](crate::Goal::seen) receive these in order.
@@ -73,6 +75,17 @@ pub(super) fn observed_in<'a, O: Embeds<P>, P: Protocol>(
     })
 }
 
+/// The last view that a tracker has had of one node.
+pub(crate) type LastView = Option<Box<dyn Any + Send>>;
+
+/// What a tracker compares a node with.
+pub(crate) enum Earlier<'a, P: Protocol> {
+    /// The node before the step, unless it is starting.
+    Node(Option<&'a Node<P>>),
+    /// Its last view, which the tracker then replaces. So a run need not copy the node.
+    View(&'a mut LastView),
+}
+
 /// A type-erased history invariant: a monitor and its projection.
 pub(crate) trait Monitor<P: Protocol>: Any + Send + Sync + Debug {
     fn observe(&mut self, observed: &Observed<'_, P>) -> InvariantResult;
@@ -83,6 +96,32 @@ pub(crate) trait Monitor<P: Protocol>: Any + Send + Sync + Debug {
     /// Whether the monitor has state that can change.
     fn is_stateful(&self) -> bool;
     fn as_any(&self) -> &dyn Any;
+    /// Whether it needs [`observe_node`](Monitor::observe_node).
+    fn follows_nodes(&self) -> bool {
+        false
+    }
+    /// Whether that call can have an effect for this step. The answer is the same in each of its states.
+    fn sees_change(&self, _: NodeId, _before: &Node<P>, _after: &Node<P>) -> bool {
+        false
+    }
+    /// Observes a node after its start or its step, and before the observations of that step.
+    fn observe_node(
+        &mut self,
+        _: NodeId,
+        _: Earlier<'_, P>,
+        _: &Node<P>,
+        _: Cause,
+    ) -> InvariantResult {
+        Ok(())
+    }
+    /// Whether it needs [`check`](Monitor::check) in every state.
+    fn has_predicate(&self) -> bool {
+        false
+    }
+    /// Evaluates its predicate on itself and the nodes.
+    fn check(&self, _: &P, _: &Nodes<P>) -> InvariantResult {
+        Ok(())
+    }
     /// Returns what the monitor reads, if it checks a refinement.
     fn refinement(&self) -> Option<RefinementKind> {
         None
@@ -130,7 +169,7 @@ pub(super) struct Projection<M, F> {
 }
 
 /// Downcasts another state of the same monitor.
-pub(super) fn downcast<P: Protocol, M: Monitor<P>>(other: &dyn Monitor<P>) -> &M {
+pub(crate) fn downcast<P: Protocol, M: Monitor<P>>(other: &dyn Monitor<P>) -> &M {
     other.as_any().downcast_ref().expect("monitors of one invariant")
 }
 
@@ -194,6 +233,11 @@ pub(super) struct LiftedMonitor<O: Protocol, P: Protocol> {
     pub(super) inner: fn(&World<O>) -> World<P>,
 }
 
+/// Returns the inner node, unless monitors observe nothing of it.
+fn followed_in<O: Embeds<P>, P: Protocol>(outer: &Node<O>) -> Option<Shared<Node<P>>> {
+    O::state_in(&outer.state).and_then(|_| O::node_in(outer))
+}
+
 impl<O: Protocol, P: Protocol> Debug for LiftedMonitor<O, P> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.monitor.fmt(f)
@@ -203,6 +247,43 @@ impl<O: Protocol, P: Protocol> Debug for LiftedMonitor<O, P> {
 impl<O: Embeds<P>, P: Protocol> Monitor<O> for LiftedMonitor<O, P> {
     fn observe(&mut self, observed: &Observed<'_, O>) -> InvariantResult {
         observed_in(observed).map_or(Ok(()), |observed| self.monitor.observe(&observed))
+    }
+    fn follows_nodes(&self) -> bool {
+        self.monitor.follows_nodes()
+    }
+    fn sees_change(&self, me: NodeId, before: &Node<O>, after: &Node<O>) -> bool {
+        match (followed_in(before), followed_in(after)) {
+            (Some(before), Some(after)) => self.monitor.sees_change(me, &before, &after),
+            (before, after) => before.is_none() && after.is_some(),
+        }
+    }
+    fn observe_node(
+        &mut self,
+        me: NodeId,
+        earlier: Earlier<'_, O>,
+        node: &Node<O>,
+        cause: Cause,
+    ) -> InvariantResult {
+        let Some(node) = followed_in(node) else {
+            if let Earlier::View(last) = earlier {
+                *last = None;
+            }
+            return Ok(());
+        };
+
+        match earlier {
+            Earlier::View(last) => self.monitor.observe_node(me, Earlier::View(last), &node, cause),
+            Earlier::Node(before) => {
+                let before = before.and_then(followed_in);
+                self.monitor.observe_node(me, Earlier::Node(before.as_deref()), &node, cause)
+            }
+        }
+    }
+    fn has_predicate(&self) -> bool {
+        self.monitor.has_predicate()
+    }
+    fn check(&self, outer: &O, nodes: &Nodes<O>) -> InvariantResult {
+        self.monitor.check(outer.inner(), &nodes_in(nodes))
     }
     fn clone_box(&self) -> Box<dyn Monitor<O>> {
         Box::new(LiftedMonitor { monitor: self.monitor.clone_box(), inner: self.inner })
@@ -268,6 +349,36 @@ impl<P: Protocol> MonitorState<P> {
         {
             self.violation = Some(error.into());
         }
+    }
+
+    /// Like [`observe`](Self::observe), for [`Monitor::observe_node`].
+    #[inline]
+    pub(crate) fn observe_node(
+        &mut self,
+        me: NodeId,
+        earlier: Earlier<'_, P>,
+        node: &Node<P>,
+        cause: Cause,
+    ) {
+        if self.violation.is_none()
+            && let Err(error) = self.monitor.observe_node(me, earlier, node, cause)
+        {
+            self.violation = Some(error.into());
+        }
+    }
+
+    /// Returns the monitor's violation, or else the result of its predicate for these nodes.
+    pub(crate) fn check(&self, protocol: &P, nodes: &Nodes<P>) -> CheckResult {
+        match &self.violation {
+            Some(reason) => Err(reason.clone()),
+            None if !self.monitor.has_predicate() => Ok(()),
+            None => Reason::of_check(try_user_code(|| self.monitor.check(protocol, nodes))),
+        }
+    }
+
+    /// Returns why the history says nothing about the protocol, if the monitor has found that.
+    pub(crate) fn ambiguity(&self) -> Option<&Reason> {
+        self.violation.as_ref().filter(|reason| reason.is_ambiguity())
     }
 }
 

@@ -86,6 +86,9 @@ impl fmt::Display for Omission {
             | Omission::Pruned(why)
             | Omission::Unchecked(why) => f.write_str(why),
             Omission::OutOfBudget => f.write_str(OUT_OF_BUDGET),
+            Omission::Unconfirmed { violation, why } if violation.is_ambiguity() => {
+                write!(f, "`{}` is undecided: {why}", violation.invariant)
+            }
             Omission::Unconfirmed { violation: Violation { invariant, reason, .. }, why } => {
                 write!(
                     f,

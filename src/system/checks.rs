@@ -16,6 +16,8 @@ pub(crate) struct Checks<'a, P: Protocol> {
     always: Vec<Check<'a, P>>,
     /// Checked when no message can be delivered.
     quiescent: Vec<&'a Invariant<P>>,
+    /// The indices of the monitors whose predicate is checked after every step.
+    predicates: Vec<usize>,
 }
 
 /// An invariant that is checked after every step.
@@ -30,7 +32,9 @@ struct Check<'a, P: Protocol> {
 impl<'a, P: Protocol> Checks<'a, P> {
     /// Creates the checks for a new run.
     pub(crate) fn new(scenario: &'a Scenario<P>) -> Checks<'a, P> {
-        let mut checks = Checks { always: Vec::new(), quiescent: Vec::new() };
+        let mut checks =
+            Checks { always: Vec::new(), quiescent: Vec::new(), predicates: Vec::new() };
+        let mut monitors = 0;
         for invariant in &scenario.invariants {
             let incremental = invariant.incremental.as_ref().map(CheckFactory::create);
             match &invariant.scope {
@@ -43,7 +47,10 @@ impl<'a, P: Protocol> Checks<'a, P> {
                 // No run can check it, and the campaign reports that.
                 Scope::Temporal(_) => {}
                 // Monitors check these as they observe the steps.
-                Scope::History(_) => {}
+                Scope::History(monitor) => {
+                    checks.predicates.extend(monitor.has_predicate().then_some(monitors));
+                    monitors += 1;
+                }
             }
         }
         checks
@@ -66,6 +73,14 @@ impl<'a, P: Protocol> Checks<'a, P> {
                 return false;
             }
             always = later;
+        }
+
+        let mut predicates = if scope.unchanged { &[] } else { self.predicates.as_slice() };
+        while let [index, later @ ..] = predicates {
+            if monitors[*index].monitor.check(&scenario.protocol, &world.nodes).is_err() {
+                return false;
+            }
+            predicates = later;
         }
 
         let passes = |invariant: &&Invariant<P>| holds(invariant, scenario, world, None);

@@ -4,7 +4,8 @@ use std::any::Any;
 
 use crate::protocol::node::try_user_code;
 use crate::protocol::{Act, ClientId, Node, NodeId, Outbox, Panic, Protocol, Step};
-use crate::scenario::invariant::{Goal, GoalCondition, Observed};
+use crate::scenario::invariant::{Earlier, Goal, GoalCondition, LastView, Observed};
+use crate::scenario::tracker::Cause;
 use crate::scenario::{MonitorState, Reason};
 use crate::system::untyped::AnyProtocol;
 
@@ -55,6 +56,48 @@ impl<'a, P: Protocol> Dispatcher<'a, P> {
         Dispatcher { reached, catches_panics: false, ..self }
     }
 
+    /// Shows trackers a node after a step, which they compare with the node `before` it. Call it before
+    /// [`observe_step`](Self::observe_step).
+    pub(crate) fn observe_change(&mut self, step: &Step<P>, before: &Node<P>, node: &Node<P>) {
+        self.observe_node(step.node, Some(before), node, Cause::of(&step.act));
+    }
+
+    /// Observes a node that has just started, and then the events of its start.
+    pub(crate) fn observe_start(&mut self, me: NodeId, node: &Node<P>, out: &Outbox<P>) {
+        self.observe_node(me, None, node, Cause::Start);
+        self.observe_events(me, node, out);
+    }
+
+    fn observe_node(&mut self, me: NodeId, before: Option<&Node<P>>, node: &Node<P>, cause: Cause) {
+        self.catching(&mut |this, first| {
+            for index in first..this.monitors.len() {
+                if this.monitors[index].monitor.follows_nodes() {
+                    this.observations.running = Some(index);
+                    this.monitors[index].observe_node(me, Earlier::Node(before), node, cause);
+                }
+            }
+            this.observations.running = None;
+        });
+    }
+
+    /// Shows trackers a node, which they compare with their last `views` of it. Each view has the index
+    /// of its monitor. The caller catches panics.
+    #[inline]
+    pub(crate) fn observe_views(
+        &mut self,
+        me: NodeId,
+        mut views: &mut [(usize, LastView)],
+        node: &Node<P>,
+        cause: Cause,
+    ) {
+        while let [(index, last), later @ ..] = views {
+            self.observations.running = Some(*index);
+            self.monitors[*index].observe_node(me, Earlier::View(last), node, cause);
+            views = later;
+        }
+        self.observations.running = None;
+    }
+
     /// Observes a step that has just happened, and then the events that its handler emitted.
     pub(crate) fn observe_step(&mut self, step: &Step<P>, node: &Node<P>, out: &Outbox<P>) {
         let me = step.node;
@@ -89,11 +132,15 @@ impl<'a, P: Protocol> Dispatcher<'a, P> {
         if !self.catches_panics {
             return self.observe_from(0, observed);
         }
+        self.catching(&mut |this, first| this.observe_from(first, observed));
+    }
 
+    /// Calls `observe_from` with the index 0, and after each panic with the index after its monitor or goal.
+    fn catching(&mut self, observe_from: &mut dyn FnMut(&mut Self, usize)) {
         let protocol: &dyn Any = self.protocol;
         let mut observe_all = || {
             let mut first = 0;
-            while let Err(panicked) = try_user_code(|| self.observe_from(first, observed)) {
+            while let Err(panicked) = try_user_code(|| observe_from(self, first)) {
                 first = self.attribute_panic(&panicked) + 1;
             }
         };

@@ -211,6 +211,7 @@ impl<P: Protocol> SearchState<P> {
     ) -> Observations {
         let mut observations = Observations::default();
         let mapped_before = scenario.maps_states().then(|| self.mapped(scenario));
+        let before = scenario.follows_nodes().then(|| self.world.nodes[step.node.index()].clone());
 
         out.choices.chooser = Chooser::Script(step.choices.clone());
         out.choices.lives = std::mem::take(&mut self.lives);
@@ -232,10 +233,15 @@ impl<P: Protocol> SearchState<P> {
         }
 
         let node = &self.world.nodes[step.node.index()];
-        if is_observable(step, out) {
+        let before = before.filter(|before| scenario.sees_change(step.node, before, node));
+        if before.is_some() || is_observable(step, out) {
             let monitors = Arc::make_mut(&mut self.watches);
-            Dispatcher::new(&scenario.protocol, &scenario.goals, monitors, &mut observations)
-                .observe_step(step, node, out);
+            let mut dispatcher =
+                Dispatcher::new(&scenario.protocol, &scenario.goals, monitors, &mut observations);
+            if let Some(before) = &before {
+                dispatcher.observe_change(step, before, node);
+            }
+            dispatcher.observe_step(step, node, out);
         }
         self.set_panic(observations.panicked.as_ref().map(|panic| (step.node, panic)));
         observations.marks.extend_from_slice(&out.marks);
@@ -468,7 +474,7 @@ pub(crate) fn violations_of<P: Protocol>(
             Scope::Converges(..) if !scope.must_converge => Ok(()),
             Scope::History(_) => {
                 let monitor = monitors.next().expect("a watch for each history invariant");
-                monitor.violation.clone().map_or(Ok(()), Err)
+                monitor.check(&scenario.protocol, &world.nodes)
             }
             _ => check_invariant(invariant, scenario, world, scope.changed),
         };
@@ -477,6 +483,11 @@ pub(crate) fn violations_of<P: Protocol>(
             let needs = Needs { seed, ..Needs::default() };
             found.push(Violation::because(invariant.name, reason).needing(needs));
         }
+    }
+
+    // The other invariants may have failed only because of it.
+    if found.iter().any(Violation::is_ambiguity) {
+        found.retain(Violation::is_ambiguity);
     }
     found
 }
@@ -492,7 +503,16 @@ pub(crate) fn initial_monitors<P: Protocol>(scenario: &Scenario<P>) -> Vec<Monit
     monitors
 }
 
-/// Returns whether monitors observe a step.
+/// Returns the indices of the monitors whose invariants satisfy `condition`.
+pub(crate) fn monitors_with<P: Protocol>(
+    scenario: &Scenario<P>,
+    condition: fn(&Invariant<P>) -> bool,
+) -> Vec<usize> {
+    let with_monitor = scenario.invariants.iter().filter(|invariant| invariant.has_monitor());
+    with_monitor.enumerate().filter(|(_, it)| condition(it)).map(|(index, _)| index).collect()
+}
+
+/// Returns whether a step has an [`Observed`](crate::Observed). Trackers also see its [changes](Scenario::sees_change).
 pub(crate) fn is_observable<P: Protocol>(step: &Step<P>, out: &Outbox<P>) -> bool {
     match step.act {
         Act::Input { .. } | Act::Crash | Act::Restart | Act::Wiped => true,

@@ -242,7 +242,7 @@ impl<P: Protocol> Start<P> {
         };
         let started = World::initial(scenario, taken, out, |me, node, out| {
             record(me, out);
-            dispatcher.observe_events(me, node, out);
+            dispatcher.observe_start(me, node, out);
         });
         let (world, node) = match started {
             Ok(world) => {

@@ -17,17 +17,16 @@ pub(crate) struct UnchangedMonitors<P: Protocol> {
 }
 
 impl<P: Protocol> UnchangedMonitors<P> {
-    /// Starts with every monitor that can tell.
+    /// Starts with every monitor that can show its subject.
     pub(crate) fn initial(scenario: &Scenario<P>) -> UnchangedMonitors<P> {
         let (mut initial, mut indices) = (Vec::new(), Vec::new());
         for (index, state) in initial_monitors(scenario).into_iter().enumerate() {
             let monitor = &state.monitor;
-            let tells =
-                matches!(monitor.subject(), Some(Subject::Observation | Subject::Operation));
-            if tells || monitor.is_stateful() {
+            let reports = monitor.subject().is_some_and(|subject| subject != Subject::Record);
+            if reports || monitor.is_stateful() {
                 indices.push(index);
             }
-            initial.push((!tells && !monitor.maps_states()).then_some(state));
+            initial.push((!reports && !monitor.maps_states()).then_some(state));
         }
         UnchangedMonitors { initial: initial.into(), indices }
     }

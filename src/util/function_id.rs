@@ -2,11 +2,14 @@
 
 use std::any::TypeId;
 use std::fmt::{self, Debug};
+use std::hash::BuildHasher;
 use std::ops::Deref;
 use std::sync::Arc;
 
+use rustc_hash::FxBuildHasher;
+
 /// Identifies a function in every process of this executable, where that is possible.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(crate) enum FunctionId {
     /// A function that a checkpoint need not identify: it is built in, or is evaluated again.
     Untracked,
@@ -14,6 +17,8 @@ pub(crate) enum FunctionId {
     Pointer(isize),
     /// A closure that holds no data, so that its type determines what it does.
     Stateless(TypeId),
+    /// Several such closures, as a hash of their ids.
+    Several(u64),
     /// A closure that holds data, which cannot be compared.
     Capturing,
 }
@@ -34,6 +39,14 @@ impl FunctionId {
     /// Returns one id for two closures.
     pub(crate) fn of_both<F: 'static, G: 'static>(_: &F, _: &G) -> FunctionId {
         FunctionId::of_type::<(F, G)>()
+    }
+
+    /// Returns one id for the functions of two ids.
+    pub(crate) fn and(self, other: FunctionId) -> FunctionId {
+        match (self, other) {
+            (FunctionId::Capturing, _) | (_, FunctionId::Capturing) => FunctionId::Capturing,
+            both => FunctionId::Several(FxBuildHasher.hash_one(both)),
+        }
     }
 
     fn of_type<F: 'static>() -> FunctionId {

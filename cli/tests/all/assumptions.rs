@@ -6,7 +6,7 @@ use super::{parse_json, splitbrain_in};
 fn a_broken_assumption_has_a_short_counterexample_that_replays() {
     for (arguments, invariant, steps) in [
         ("chain --suspect-tail 1", "linearizability", 5),
-        ("lock --excess-skew 1", "mutual-exclusion", 8),
+        ("lock --excess-skew 1", "mutual-exclusion", 7),
         ("raft --wipes 1", "election-safety", 8),
     ] {
         let dir = tempfile::tempdir().expect("a folder");

@@ -211,12 +211,12 @@ fn a_time_limit_or_a_signal_ends_a_simulation_inside_its_first_run() {
 #[test]
 fn distinct_counterexamples_are_printed_and_saved() {
     let dir = tempfile::tempdir().expect("a folder");
-    let command = "explore chain --bug ack-not-tail --distinct 2 --save DIR";
+    let command = "explore chain --bug early-tail --distinct 2 --save DIR";
     let (code, text, _) = splitbrain_in(dir.path(), command);
     assert_eq!(code, 1, "{text}");
-    pin(line_with(&text, "linearizability (5"));
+    pin(line_with(&text, "linearizability (6"));
     for (name, minimality) in [("", "shortest"), ("-2", "as_found")] {
-        let name = format!("chain-ack-not-tail-linearizability{name}.json");
+        let name = format!("chain-early-tail-linearizability{name}.json");
         let file = read_text(dir.path().join(&name));
         assert!(file.contains(minimality), "{name}: {file}");
     }

@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 use splitbrain::invariants::{Agreement, Specification};
-use splitbrain::properties::replicated_log;
+use splitbrain::properties::replicated_log::{self, ReplicatedLog};
 use splitbrain::{
     Goal, Invariant, InvariantError, InvariantResult, NodeId, Nodes, Observed, RecoveryConfig,
     Span, violated,
@@ -47,6 +47,29 @@ impl<S: StateMachine> RaftLike for Raft<S> {
 
     fn has_entry(server: &State<S>, index: Index, entry: &Self::Entry) -> bool {
         index <= server.log.base().index || server.log.at(index) == Some(entry)
+    }
+}
+
+/// The ready-made rules read each log after every step. Those of this module read only what an event
+/// names, which is much faster for long logs.
+impl<S: StateMachine> ReplicatedLog for Raft<S> {
+    type Entry = Entry<S::Operation>;
+
+    fn leads(server: &State<S>) -> Option<u64> {
+        server.leads().then_some(server.term.0.into())
+    }
+
+    fn log(server: &State<S>) -> Vec<(u64, &Self::Entry)> {
+        let entries = server.log.after(server.log.base().index);
+        entries.map(|entry| (entry.term.0.into(), entry)).collect()
+    }
+
+    fn commit_index(server: &State<S>) -> usize {
+        server.commit.0 as usize
+    }
+
+    fn compacted(server: &State<S>) -> usize {
+        server.log.base().index.0 as usize
     }
 }
 

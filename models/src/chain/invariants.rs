@@ -52,10 +52,6 @@ impl ChainReplication for Chain {
     fn acknowledged(event: &Event) -> Option<Request> {
         if let Event::Updated { request, .. } = event { Some(*request) } else { None }
     }
-
-    fn is_reconfiguration(event: &Event) -> bool {
-        matches!(event, Event::Adopted { .. })
-    }
 }
 
 /// Maps observations to client requests and responses.

@@ -15,6 +15,8 @@ impl Convergence for Replication {
     type Updates = Past;
     type Reading = Reading;
 
+    const COMPARES_METADATA: bool = true;
+
     fn objects(state: &State) -> impl Iterator<Item = ((), &AnyCrdt, &Past)> {
         [((), &state.copy.value, &state.copy.past)].into_iter()
     }
@@ -56,7 +58,7 @@ pub(super) fn explained() -> Invariant<Replication> {
 
 /// No update that a replica has seen is lost.
 pub(super) fn remembers() -> Invariant<Replication> {
-    convergence::remembers::<Replication, _>(|state| state.copy.past.seen().clone())
+    convergence::remembers::<Replication, _>(|state| state.copy.past.clone())
 }
 
 /// Merging is a join on all states that the replicas have.

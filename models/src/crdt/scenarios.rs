@@ -144,7 +144,8 @@ fn build(request: &ScenarioRequest<'_>) -> Result<Scenario<Replication>, String>
     }
     scenario = scenario
         .invariant_if(protocol.kind == Kind::Sequence, lists::strong_list())
-        .invariant_if(protocol.memory == Memory::Disk, invariants::remembers());
+        .invariant_if(protocol.memory == Memory::Disk, invariants::remembers())
+        .invariant_if(protocol.memory != Memory::Disk, convergence::no_update_lost());
     if is_simulation(request) || Setup::new(request).any_may_crash {
         scenario.may_crash = None;
     }

@@ -8,7 +8,7 @@ use splitbrain::properties::convergence::Updates;
 use std::sync::Arc;
 
 use super::{Entries, Entry, Key};
-use crate::parts::dots::DotContext;
+use crate::parts::dots::{Dot, DotContext};
 
 /// The entries of one store, or their versions, as last checked, sorted by key.
 #[data]
@@ -70,6 +70,12 @@ impl Updates for Looked<DotContext> {
                 own == key && (Arc::ptr_eq(version, theirs) || version.includes(theirs))
             })
         })
+    }
+
+    fn describe_missing(&self, all: &Self) -> String {
+        let has = |dot: &Dot| self.0.iter().any(|(_, version)| version.contains(*dot));
+        let dots = all.0.iter().flat_map(|(_, version)| version.dots());
+        dots.filter(|dot| !has(dot)).collect::<DotContext>().to_string()
     }
 
     fn describe(&self) -> String {

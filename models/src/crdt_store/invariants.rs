@@ -17,6 +17,8 @@ impl Convergence for Replica {
     type Updates = Past;
     type Reading = Reading;
 
+    const COMPARES_METADATA: bool = true;
+
     fn objects(store: &Store) -> impl Iterator<Item = (Key, &AnyCrdt, &Past)> {
         store.entries.iter().map(|(key, entry)| (*key, &entry.value, &entry.past))
     }
@@ -60,7 +62,7 @@ fn described(mut invariant: Invariant<Replica>, description: &'static str) -> In
     invariant
 }
 
-/// Returns all invariants. A durable store must also never lose updates.
+/// Returns all invariants. A durable store must not even lose updates in a restart.
 pub fn all(durable: bool) -> Vec<Invariant<Replica>> {
     for_replicas(3, durable)
 }
@@ -68,7 +70,8 @@ pub fn all(durable: bool) -> Vec<Invariant<Replica>> {
 /// Like `all`, for the given number of replicas.
 pub(super) fn for_replicas(replicas: u8, durable: bool) -> Vec<Invariant<Replica>> {
     let always = [explained(), converged(), digest_true(), heals(replicas)];
-    always.into_iter().chain(durable.then(remembers)).collect()
+    let keeps = if durable { remembers() } else { convergence::no_update_lost() };
+    always.into_iter().chain([keeps]).collect()
 }
 
 /// Each key's value matches the specification for its past.

@@ -188,11 +188,9 @@ pub(crate) fn workload(request: &ScenarioRequest<'_>, renews: bool) -> Vec<Input
 /// The store's responses are checked only where clients read. Responses to writes add nothing to
 /// the order of writes, and a client that reads nothing cannot lose an update.
 fn invariants_of(request: &ScenarioRequest<'_>) -> Vec<Invariant<Lock>> {
-    let mut all = vec![
-        fencing::one_holder_per_token(),
-        fencing::tokens_never_decrease(),
-        fencing::mutual_exclusion(),
-    ];
+    // It needs a second grant.
+    let mut all = Vec::from_iter(can_pass_on(request).then(fencing::one_holder_per_token));
+    all.extend([fencing::tokens_never_decrease(), fencing::mutual_exclusion()]);
     // A service that stays down serves nobody.
     if request.crashed_nodes_restart() || Setup::new(request).may_crash == MayCrash::Clients {
         all.push(invariants::eventually_served());
@@ -204,13 +202,21 @@ fn invariants_of(request: &ScenarioRequest<'_>) -> Vec<Invariant<Lock>> {
     all
 }
 
+/// Returns whether a lease can expire. In simulation, clocks advance for the whole run.
+fn can_expire(request: &ScenarioRequest<'_>) -> bool {
+    is_simulation(request) || request.get("ticks") >= request.get("lease")
+}
+
+/// Returns whether the lock can pass from one client to another.
+fn can_pass_on(request: &ScenarioRequest<'_>) -> bool {
+    request.get("clients") > 1 && (can_expire(request) || request.get("releases") > 0)
+}
+
 /// Returns the goals that are reachable with these parameters.
 fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<Lock>> {
     let nonzero = |parameter| request.get(parameter) > 0;
     let contested = request.get("clients") > 1;
-    // In simulation, clocks advance for the whole run.
-    let expires = is_simulation(request) || request.get("ticks") >= request.get("lease");
-    let passed_on = contested && (expires || nonzero("releases"));
+    let (expires, passed_on) = (can_expire(request), can_pass_on(request));
     let duplicated = nonzero("duplicates") && request.get("writes") > 1;
     let crashes = |nodes| Setup::new(request).may_crash == nodes && nonzero("crashes");
     applicable([

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use splitbrain::properties::replicated_log;
+use splitbrain::properties::replicated_log::{self, ReplicatedLog};
 use splitbrain::{Goal, Invariant, Nodes, RecoveryConfig, violated};
 
 use super::{Entry, Event, RaftTextbook, Server};
@@ -42,11 +42,25 @@ impl RaftLike for RaftTextbook {
     }
 }
 
-fn log_matching() -> Invariant<RaftTextbook> {
-    replicated_log::log_matching::<RaftTextbook, Entry>(|server| {
+impl ReplicatedLog for RaftTextbook {
+    type Entry = Entry;
+
+    fn leads(server: &Server) -> Option<u64> {
+        server.leads().then_some(server.term.0.into())
+    }
+
+    fn log(server: &Server) -> Vec<(u64, &Entry)> {
         server.log.iter().map(|entry| (entry.term.0.into(), entry)).collect()
-    })
-    .incremental_with(|cache: &mut LogCache, _, nodes, _| cache.logs_match(nodes))
+    }
+
+    fn commit_index(server: &Server) -> usize {
+        server.commit.0 as usize
+    }
+}
+
+fn log_matching() -> Invariant<RaftTextbook> {
+    replicated_log::log_matching::<RaftTextbook, Entry>(RaftTextbook::log)
+        .incremental_with(|cache: &mut LogCache, _, nodes, _| cache.logs_match(nodes))
 }
 
 /// A cache of the logs during a simulation, so that each entry is compared once instead of after

@@ -290,12 +290,13 @@ fn clocks(request: &ScenarioRequest<'_>, candidates: &[NodeId], nodes: usize) ->
 
 /// The store's responses are checked only where clients read, as in [`lock`](crate::lock).
 fn invariants_of(request: &ScenarioRequest<'_>) -> Vec<Invariant<ReplicatedLock>> {
-    let mut all = vec![
-        invariants::one_holder_per_token(),
+    // It needs a second grant.
+    let mut all = Vec::from_iter(can_pass_on(request).then(invariants::one_holder_per_token));
+    all.extend([
         fencing::tokens_never_decrease(),
         fencing::mutual_exclusion(),
         invariants::linearizability(),
-    ];
+    ]);
     if request.get("reads") > 0 {
         all.extend([fencing::store_linearizable(), fencing::updates_add_up()]);
     }
@@ -303,11 +304,19 @@ fn invariants_of(request: &ScenarioRequest<'_>) -> Vec<Invariant<ReplicatedLock>
     all
 }
 
+fn can_expire(request: &ScenarioRequest<'_>) -> bool {
+    is_simulation(request) || request.get("ticks") >= request.get("lease")
+}
+
+/// Returns whether the lock can pass from one client to another.
+fn can_pass_on(request: &ScenarioRequest<'_>) -> bool {
+    request.get("clients") > 1 && (can_expire(request) || request.get("releases") > 0)
+}
+
 /// Returns the goals that are reachable with these parameters.
 fn goals(request: &ScenarioRequest<'_>) -> Vec<Goal<ReplicatedLock>> {
     let nonzero = |parameter| request.get(parameter) > 0;
-    let expires = is_simulation(request) || request.get("ticks") >= request.get("lease");
-    let passed_on = request.get("clients") > 1 && (expires || nonzero("releases"));
+    let (expires, passed_on) = (can_expire(request), can_pass_on(request));
     let failover = request.list("turns").len() > 1;
     applicable([
         (request.get("from") < 2, store_invariants::acquired()),

@@ -9,6 +9,7 @@ use crate::check::warnings::WarningKind;
 use crate::check::{CheckError, CheckRequest, Engine};
 use crate::counterexample::Counterexample;
 use crate::observer::Observer;
+use crate::scenario::missed::Subject;
 use crate::scenario::verdict::Omission;
 use crate::system::untyped::AnyScenario;
 
@@ -75,7 +76,10 @@ impl<'a> CaseCheck<'a> {
     fn new(fix: &'a FixRequest<'a>, case: &Case, files: &[&Counterexample], peers: usize) -> Self {
         let mut scenario = case.scenario.clone();
         let has_failed = |name: &str| files.iter().any(|file| file.invariant == name);
-        scenario.retain_invariants(|invariant| has_failed(invariant.name));
+        // A fix proves nothing if the updates of a CRDT have become ambiguous.
+        scenario.retain_invariants(|invariant| {
+            has_failed(invariant.name) || invariant.subject() == Some(Subject::DifferentUpdates)
+        });
         if scenario.simulation.progress.take_if(|goal| !has_failed(goal.name)).is_some() {
             // The goal may be why clients repeat their scripts.
             scenario.simulation.repeats = Some(case.scenario.repeats());

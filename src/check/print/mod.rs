@@ -107,7 +107,11 @@ impl<'a> Printer<'a> {
     fn omitted(&self) -> impl Iterator<Item = &'a Omission> {
         let Facts { omitted, summary, .. } = self.facts;
         let is_refusal = |omission: &&Omission| matches!(omission, Omission::Unconfirmed { .. });
+        let is_ambiguous = omitted.iter().any(
+            |it| matches!(it, Omission::Unconfirmed { violation, .. } if violation.is_ambiguity()),
+        );
         let is_other = move |omission: &&Omission| match omission {
+            Omission::Stopped(_) if is_ambiguous => false,
             _ if omission.is_only_proof() && summary.is_ruled_out => false,
             Omission::OutOfBudget => !summary.explains_missing_proof,
             _ => !is_refusal(omission),

@@ -20,6 +20,7 @@ use super::cuts::SearchCut;
 use super::explanation::{Basis, DistinctRuns, Explanation, Move, NodePhase};
 use super::line::Verb;
 use super::witness::reads_messages;
+use crate::protocol::node::try_user_code;
 use crate::protocol::{Act, Chooser, ClientId, Links, Mailbox, NodeId, Shared, World};
 use crate::scenario::{Invariant, MonitorState, RefinementKind, Scope};
 use crate::system::checks::check_invariant;
@@ -112,7 +113,7 @@ impl LogChecker<'_> {
         let faults = self.faults;
         let loses = scenario.faults.drops > 0 || faults.in_order && faults.loses;
         let knows_messages = scenario.links == Links::Set || !(loses || faults.duplicates);
-        matches!(invariant.scope, Scope::Node(_) | Scope::History(_))
+        matches!(invariant.scope, Scope::Node(_) | Scope::History(_)) && !invariant.checks_monitor()
             || scenario.clocks.of.is_empty() && (knows_messages || !reads_messages(invariant))
     }
 }
@@ -256,14 +257,15 @@ impl Enumeration<'_, '_> {
     fn is_observed(&mut self, run: &Explanation, next: &Explanation) -> bool {
         step_between(run, next).is_some_and(|step| match self.invariant.scope {
             Scope::Node(_) => false,
-            Scope::History(_) => self.rerun_handler(run, step),
+            Scope::History(_) if !self.invariant.checks_monitor() => self.rerun_handler(run, step),
             _ => true,
         })
     }
 
     /// Calls the handler of a step again, which refills the outbox. Returns whether monitors see
     /// the step.
-    fn rerun_handler(&mut self, run: &Explanation, Move { step, clock, .. }: &Move) -> bool {
+    fn rerun_handler(&mut self, run: &Explanation, taken: &Move) -> bool {
+        let Move { step, clock, basis, .. } = taken;
         let protocol = &self.checker.scenario.protocol;
         let out = &mut self.checker.out;
         let mut node = run.cursor(step.node).node.clone();
@@ -273,7 +275,15 @@ impl Enumeration<'_, '_> {
             .act
             .occurrence()
             .map(|occurrence| node.try_handle(protocol, step.node, occurrence, out));
-        result == Some(Ok(())) && is_observable(step, out)
+        let before = &run.cursor(step.node).node;
+        let sees_change = || match &self.invariant.scope {
+            Scope::History(monitor) if monitor.follows_nodes() => {
+                *basis == Basis::Start
+                    || try_user_code(|| monitor.sees_change(step.node, before, &node)) != Ok(false)
+            }
+            _ => false,
+        };
+        result == Some(Ok(())) && (is_observable(step, out) || sees_change())
     }
 
     /// Returns what may be tracked after the step from `run` to `next`.
@@ -283,13 +293,22 @@ impl Enumeration<'_, '_> {
         run: &Explanation,
         next: &Explanation,
     ) -> Vec<InvariantState> {
-        match (step_between(run, next).filter(|_| !before.is_violated), &before.monitor) {
-            (Some(step), Some(monitor)) if self.rerun_handler(run, step) => {
-                self.monitors_after(monitor, step, next)
+        let Some(step) = step_between(run, next).filter(|_| !before.is_violated) else {
+            return vec![before.clone()];
+        };
+
+        let mut after = match &before.monitor {
+            Some(monitor) if self.rerun_handler(run, step) => {
+                self.monitors_after(monitor, step, run, next)
             }
-            (Some(step), None) if has_started(next) => vec![self.check_state(step, next)],
             _ => vec![before.clone()],
+        };
+        if has_started(next) && (before.monitor.is_none() || self.invariant.checks_monitor()) {
+            for tracked in after.iter_mut().filter(|tracked| !tracked.is_violated) {
+                *tracked = self.check_state(step, next, tracked.monitor.take());
+            }
         }
+        after
     }
 
     /// Shows the step in the outbox to a monitor: once for each client, if an input does not name
@@ -298,6 +317,7 @@ impl Enumeration<'_, '_> {
         &mut self,
         monitor: &Rc<MonitorState<AnyProtocol>>,
         taken: &Move,
+        run: &Explanation,
         next: &Explanation,
     ) -> Vec<InvariantState> {
         let me = taken.step.node;
@@ -318,9 +338,12 @@ impl Enumeration<'_, '_> {
             let mut watches = [MonitorState::clone(monitor)];
             let mut observed = Observations::default();
             let mut monitors = Dispatcher::new(protocol, &[], &mut watches, &mut observed);
-            match taken.basis {
-                Basis::Start => monitors.observe_events(me, &next.cursor(me).node, out),
-                _ => monitors.observe_step(step, &next.cursor(me).node, out),
+            let node = &next.cursor(me).node;
+            if taken.basis == Basis::Start {
+                monitors.observe_start(me, node, out);
+            } else {
+                monitors.observe_change(step, &run.cursor(me).node, node);
+                monitors.observe_step(step, node, out);
             }
             let [watch] = watches;
             let is_violated = watch.violation.is_some();
@@ -332,8 +355,13 @@ impl Enumeration<'_, '_> {
         found
     }
 
-    /// Evaluates an invariant that has no monitor at the end of `run`.
-    fn check_state(&mut self, last: &Move, run: &Explanation) -> InvariantState {
+    /// Evaluates the invariant's predicate at the end of `run`, with its `monitor` if it has one.
+    fn check_state(
+        &mut self,
+        last: &Move,
+        run: &Explanation,
+        monitor: Option<Rc<MonitorState<AnyProtocol>>>,
+    ) -> InvariantState {
         let scenario = self.checker.scenario;
         let me = last.step.node;
         let nodes = run.nodes.iter().map(|cursor| Shared::new(cursor.node.clone())).collect();
@@ -349,11 +377,15 @@ impl Enumeration<'_, '_> {
         let applies =
             !matches!(self.invariant.scope, Scope::Quiescent(_)) || world.is_idle(scenario);
         let changed = (!is_start).then_some(me);
-        if applies && check_invariant(self.invariant, scenario, &world, changed).is_err() {
+        let result = || match &monitor {
+            Some(monitor) => monitor.check(&scenario.protocol, &world.nodes),
+            None => check_invariant(self.invariant, scenario, &world, changed),
+        };
+        if applies && result().is_err() {
             self.checker.cuts.cut_if(!is_known, SearchCut::EarlierClock);
             return InvariantState { is_violated: true, ..InvariantState::default() };
         }
-        InvariantState { mailboxes: world.mail, ..InvariantState::default() }
+        InvariantState { is_violated: false, monitor, mailboxes: world.mail }
     }
 
     fn mailboxes(&self, run: &Explanation) -> Vec<Arc<Mailbox<Value>>> {

@@ -223,7 +223,7 @@ impl<'a> Replayer<'a> {
             let node = node.map_err(|panic| Reason::of_step_panic(me, panic).to_string())?;
             let watches = Arc::make_mut(&mut self.current.watches);
             Dispatcher::new(&scenario.protocol, &[], watches, &mut shown)
-                .observe_events(me, &node, &self.out);
+                .observe_start(me, &node, &self.out);
             self.current.world.nodes.push(Shared::new(node));
             for (to, message) in &self.out.sends {
                 let mailbox = Arc::make_mut(&mut self.current.world.mail[to.index()]);
@@ -381,7 +381,7 @@ impl<'a> Replayer<'a> {
         };
         self.holding.retain_mut(|(invariant, checks, monitor)| {
             let error = match monitor {
-                Some(monitor) => watches[*monitor].violation.clone(),
+                Some(monitor) => watches[*monitor].check(&scenario.protocol, &world.nodes).err(),
                 None if try_user_code(|| checks.still_hold(scenario, world, &[], context))
                     == Ok(true) =>
                 {

@@ -42,6 +42,8 @@ struct CallOutput {
     sends: Vec<(NodeId, Lookup<Envelope<Value>>)>,
     /// The events, if monitors observe the step.
     events: Option<Vec<Value>>,
+    /// The local state before the step, if a tracker sees a change.
+    before: Option<u32>,
     observations: Observations,
     requests: Option<RequestEffect>,
     panicked: Option<Panic>,
@@ -150,7 +152,9 @@ impl Values<'_> {
 
             let mut observations = Observations::default();
             let mut events = None;
-            if panicked.is_none() && is_observable(&step, &out) {
+            let earlier = self.nodes[node_index].local(local);
+            let is_change = panicked.is_none() && self.scenario.sees_change(me, earlier, &node);
+            if is_change || panicked.is_none() && is_observable(&step, &out) {
                 Dispatcher::new(protocol, &self.scenario.goals, &mut [], &mut observations)
                     .observe_step(&step, &node, &out);
                 events = Some(out.events.clone());
@@ -175,6 +179,7 @@ impl Values<'_> {
                 node: self.nodes[node_index].locals.look_up(Shared::new(node)),
                 sends,
                 events,
+                before: is_change.then_some(local),
                 observations,
                 requests,
                 panicked,
@@ -216,8 +221,17 @@ impl Values<'_> {
         step: &AnyStep,
         output: CallOutput,
     ) -> HandlerResult {
-        let CallOutput { choices, node, sends, events, observations, requests, panicked, .. } =
-            output;
+        let CallOutput {
+            choices,
+            node,
+            sends,
+            events,
+            before,
+            observations,
+            requests,
+            panicked,
+            ..
+        } = output;
         self.has_sampled |= observations.has_sampled;
         self.answers.extend(&observations.answers);
         let me = step.node;
@@ -245,7 +259,7 @@ impl Values<'_> {
             let is_observable =
                 !matches!(step.act, AnyAct::Deliver { .. } | AnyAct::Timeout(_) | AnyAct::Tick);
             let act = is_observable.then(|| step.act.clone());
-            self.observations.intern(Observation { node: me, act, events, local })
+            self.observations.intern(Observation { node: me, act, events, before, local })
         });
 
         let mut sent = Vec::new();
@@ -322,7 +336,7 @@ impl Values<'_> {
 
     /// Applies an observation to a copy of the monitors.
     fn observe(&self, (monitors, observed): MonitorCall) -> MonitorOutput {
-        let Observation { node, act, events, local } = self.observations[observed].clone();
+        let Observation { node, act, events, before, local } = self.observations[observed].clone();
         let mut after = self.monitors[monitors].as_ref().clone();
         let mut out = self.scenario.outbox();
         out.reset(node, None);
@@ -331,9 +345,14 @@ impl Values<'_> {
         // Monitors do not observe ticks, so a tick replaces a step of which only the events are
         // observed.
         let step = AnyStep::new(node, act.unwrap_or(AnyAct::Tick));
-        let state = self.nodes[node.index()].local(local);
-        Dispatcher::new(&self.scenario.protocol, &[], &mut after, &mut Observations::default())
-            .observe_step(&step, state, &out);
+        let values = &self.nodes[node.index()];
+        let observations = &mut Observations::default();
+        let mut dispatcher =
+            Dispatcher::new(&self.scenario.protocol, &[], &mut after, observations);
+        if let Some(before) = before {
+            dispatcher.observe_change(&step, values.local(before), values.local(local));
+        }
+        dispatcher.observe_step(&step, values.local(local), &out);
 
         let is_new = |index: &usize| {
             after[*index].monitor.has_seen_action() && !self.with_actions.contains(index)

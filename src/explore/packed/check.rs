@@ -1,7 +1,7 @@
 //! Decides in which states invariants and goals must be evaluated.
 //!
-//! An invariant depends on part of the state: one node, all nodes, the monitors, or the nodes and
-//! the messages in flight. A part that was checked once need not be checked again. A new state
+//! An invariant depends on part of the state: one node, all nodes, the monitors, or the nodes with
+//! some monitors or the messages in flight. A part that was checked once need not be checked again. A new state
 //! therefore costs a few lookups. Only one with a new part is converted to a [`SearchState`] and
 //! checked, by the same code as in every other engine.
 //!
@@ -13,7 +13,7 @@ use crate::explore::packed::visited::Visited;
 use crate::protocol::Protocol;
 use crate::scenario::InvariantKind;
 use crate::scenario::invariant::GoalCondition;
-use crate::system::untyped::AnyScenario;
+use crate::system::untyped::{AnyInvariant, AnyScenario};
 
 /// The parts of states that were already checked.
 #[derive(Debug)]
@@ -24,7 +24,7 @@ pub(super) struct CheckedParts {
     monitors: Vec<bool>,
     /// By budget id, for the ids that record a panic.
     panics: Vec<bool>,
-    /// Tuples of the local states of all nodes.
+    /// Tuples of the local states of all nodes, each followed by the monitors that predicates read, if any do.
     tuples: Tuples,
     /// Tuples that were seen outside the state constraint, where goals are not evaluated.
     outside_constraint: Tuples,
@@ -37,6 +37,8 @@ pub(super) struct CheckedParts {
     checks_node: bool,
     /// Whether an invariant reads all nodes together.
     checks_nodes: bool,
+    /// Whether one reads them together with its monitor.
+    checks_monitors: bool,
     /// Whether an invariant applies to quiescent states.
     checks_quiescent: bool,
     /// Whether an invariant reads the whole global state.
@@ -78,6 +80,11 @@ impl<W: Word> CheckedState<'_, W> {
         (0..tables.nodes.len()).map(|node| self.local(tables, self.key, node))
     }
 
+    /// Returns the id of the monitors that predicates read in `key`.
+    fn predicate_monitors(&self, tables: &Tables, key: W) -> u32 {
+        tables.predicate_monitors[key.field(self.layout.field(tables.nodes.len() + 1)) as usize]
+    }
+
     /// Returns the local states of all nodes, followed by 2 if a node that is up defers a message, or
     /// else by 1 if one waits for a restart.
     fn quiescent_tuple(&self, tables: &Tables) -> impl Iterator<Item = u32> + Clone {
@@ -100,17 +107,21 @@ pub(super) fn is_quiescent<W: Word>(tables: &Tables, layout: &Layout, key: W) ->
 
 impl CheckedParts {
     pub(super) fn new(scenario: &AnyScenario) -> CheckedParts {
+        let checks_monitors = scenario.invariants.iter().any(AnyInvariant::checks_monitor);
+        let width = scenario.nodes + usize::from(checks_monitors);
         CheckedParts {
             locals: vec![Vec::new(); scenario.nodes],
             monitors: Vec::new(),
             panics: Vec::new(),
-            tuples: Tuples::new(scenario.nodes),
-            outside_constraint: Tuples::new(scenario.nodes),
+            tuples: Tuples::new(width),
+            outside_constraint: Tuples::new(width),
             quiescent: Tuples::new(scenario.nodes + 1),
             became_quiescent: false,
             checks_node: scenario.has_invariant(InvariantKind::Node),
             checks_nodes: scenario.has_invariant(InvariantKind::Nodes)
+                || checks_monitors
                 || scenario.any_convergence(|rules| rules.loses_all(scenario)),
+            checks_monitors,
             checks_quiescent: scenario.quiescent_invariant().is_some(),
             checks_world: scenario.has_invariant(InvariantKind::World),
             checks_panicked: scenario.protocol.as_transitions().is_some(),
@@ -131,6 +142,21 @@ impl CheckedParts {
         self.checks_world || is_outside && self.checks_quiescent && tables.symmetry.is_some()
     }
 
+    /// Returns the entry of a state in `tuples`, unless it is certainly that of the previous state.
+    /// `local` is the local state of the node that took the step.
+    #[inline]
+    fn changed_tuple<'t, 'l, W: Word>(
+        &self,
+        tables: &'t Tables,
+        state: &'t CheckedState<'l, W>,
+        local: u32,
+    ) -> Option<impl Iterator<Item = u32> + Clone + use<'t, 'l, W>> {
+        let monitors = self.checks_monitors.then(|| state.predicate_monitors(tables, state.key));
+        let is_changed = state.local_changed(tables, local)
+            || monitors.is_some_and(|id| id != state.predicate_monitors(tables, state.before));
+        is_changed.then(|| state.locals(tables).chain(monitors))
+    }
+
     /// Returns whether a state has a part that was never checked.
     pub(super) fn may_need_check<W: Word>(
         &self,
@@ -148,13 +174,11 @@ impl CheckedParts {
         }
         let monitors = state.key.field(state.layout.field(nodes + 1)) as usize;
         let local = state.local(tables, state.key, node);
-        let changed = || state.local_changed(tables, local);
         self.checks_every_state(tables, is_outside)
             || self.checks_node && !is_marked(&self.locals[node], local as usize)
             || tables.violated[monitors] && !is_marked(&self.monitors, monitors)
             || (self.checks_nodes || open_goals)
-                && changed()
-                && !tuples.contains(state.locals(tables))
+                && self.changed_tuple(tables, state, local).is_some_and(|it| !tuples.contains(it))
             || self.checks_quiescent
                 && is_quiescent(tables, state.layout, state.key)
                 && (!self.quiescent.contains(state.quiescent_tuple(tables))
@@ -179,9 +203,11 @@ impl CheckedParts {
         let local = state.local(tables, state.key, node);
         let mut is_new = self.checks_node && mark(&mut self.locals[node], local as usize);
         is_new |= tables.violated[monitors] && mark(&mut self.monitors, monitors);
-        if (self.checks_nodes || open_goals) && state.local_changed(tables, local) {
+        if (self.checks_nodes || open_goals)
+            && let Some(tuple) = self.changed_tuple(tables, state, local)
+        {
             let tuples = if is_outside { &mut self.outside_constraint } else { &mut self.tuples };
-            is_new |= tuples.insert(state.locals(tables));
+            is_new |= tuples.insert(tuple);
         }
         if self.checks_quiescent && is_quiescent(tables, state.layout, state.key) {
             is_new |= self.quiescent.insert(state.quiescent_tuple(tables));
@@ -204,8 +230,9 @@ impl CheckedParts {
     /// Frees the tuples. Any that recur are checked again.
     pub(super) fn clear_tuples(&mut self) {
         let nodes = self.locals.len();
-        self.tuples = Tuples::new(nodes);
-        self.outside_constraint = Tuples::new(nodes);
+        let width = nodes + usize::from(self.checks_monitors);
+        self.tuples = Tuples::new(width);
+        self.outside_constraint = Tuples::new(width);
         self.quiescent = Tuples::new(nodes + 1);
     }
 

@@ -376,8 +376,9 @@ impl Core<'_> {
     /// Returns whether checking a state would record anything, or fail.
     fn has_finding(&self, values: &Values<'_>, ids: &[u32], node: usize, is_stored: bool) -> bool {
         // An invariant may abandon the search, but only in a state that the search gets to.
+        let goals = self.goals_in(is_stored);
         let result =
-            Interrupt::default().run(|| values.check_state(ids, node, self.goals_in(is_stored)));
+            Interrupt::default().run(|| values.check_state(&self.tables, ids, node, goals));
         let Ok(Ok((violations, reached))) = result else { return true };
         !reached.is_empty() || violations.iter().any(|violation| self.findings.is_new(violation))
     }
@@ -394,7 +395,7 @@ impl Core<'_> {
     ) -> Result<(), Fallback> {
         visited.layout.unpack(key, &mut self.ids);
         let (violations, reached) =
-            values.check_state(&self.ids, node, self.goals_in(is_stored))?;
+            values.check_state(&self.tables, &self.ids, node, self.goals_in(is_stored))?;
         for violation in violations {
             if self.findings.is_new(&violation) {
                 self.record_violation(visited, violation, from, key);

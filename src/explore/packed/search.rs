@@ -12,6 +12,7 @@ use crate::explore::packed::obsolete_messages::reason_to_keep;
 use crate::explore::packed::reduced::Rules;
 use crate::explore::packed::reduced::trace::with_replies;
 use crate::explore::packed::symmetry;
+use crate::explore::packed::tables::Tables;
 use crate::explore::packed::trace::PackedStep;
 use crate::explore::packed::values::Values;
 use crate::explore::pending::Pending;
@@ -367,6 +368,7 @@ impl Values<'_> {
     /// Fails if the result differs under a renaming.
     pub(super) fn check_state(
         &self,
+        tables: &Tables,
         ids: &[u32],
         node: usize,
         goals: &[usize],
@@ -374,7 +376,7 @@ impl Values<'_> {
         let state = self.unpack(ids, self.reads_messages);
         let last = LastStep::at(NodeId::at(node), self.panic_in(ids));
         let result = self.evaluate(&state, last, goals);
-        self.check_invariants_symmetric(state, ids, node, goals, &result)?;
+        self.check_invariants_symmetric(tables, state, ids, node, goals, &result)?;
         Ok(result)
     }
 

@@ -47,6 +47,8 @@ pub(super) struct Tables {
     pub(super) observations: Rows,
     /// By watches: whether a monitor has found a violation.
     pub(super) violated: Vec<bool>,
+    /// By watches: an id for the states of just those monitors that have a predicate.
+    pub(super) predicate_monitors: Vec<u32>,
     /// The number of words in a bit set with a bit for each timing assumption and node.
     pub(super) timer_words: usize,
     /// By guard: the bits that must all be clear for the timer to fire. Guard 0 is empty.

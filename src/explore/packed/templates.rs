@@ -480,7 +480,7 @@ impl Values<'_> {
                     try_user_code(|| check(&self.scenario.protocol, NodeId::at(node_index), node));
                 outcome.is_ok_and(|result| result.is_ok())
             }
-            Scope::History(monitor) => !monitor.maps_states(),
+            Scope::History(monitor) => !monitor.maps_states() && !monitor.has_predicate(),
             Scope::Recovers(..) | Scope::Temporal(_) => true,
             Scope::Nodes(_) | Scope::World(_) | Scope::Quiescent(_) | Scope::Converges(..) => false,
         })

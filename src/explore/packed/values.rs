@@ -22,7 +22,10 @@ use crate::explore::packed::trace::{NO_OUTCOME, PackedStep};
 use crate::protocol::{ClientId, NodeId, Panic};
 use crate::scenario::budget::Charge;
 use crate::scenario::{Bound, BudgetUsage, To};
-use crate::system::untyped::{AnyAct, AnyNode, AnyScenario, AnyStep, AnyWatch, AnyWorld, Value};
+use crate::system::search_state::monitors_with;
+use crate::system::untyped::{
+    AnyAct, AnyInvariant, AnyNode, AnyScenario, AnyStep, AnyWatch, AnyWorld, Value,
+};
 use crate::system::waiting::{RequestEffect, WaitingClients};
 use crate::system::{MessageAction, Observations, SearchState};
 
@@ -35,6 +38,9 @@ pub(super) struct Values<'a> {
     pub(super) calls: Vec<Calls>,
     pub(super) usages: Interned<Usage>,
     pub(super) monitors: Interned<Arc<Vec<AnyWatch>>>,
+    /// The indices of the monitors that have a predicate, and the states that those have had together.
+    with_predicates: Vec<usize>,
+    predicate_monitors: Interned<Vec<AnyWatch>>,
     /// The indices of the monitors that have observed a visible action.
     pub(super) with_actions: Vec<usize>,
     pub(super) costs: Interned<Cost>,
@@ -145,6 +151,8 @@ pub(super) struct Observation {
     /// The action, if monitors observe it in addition to its events.
     pub(super) act: Option<AnyAct>,
     pub(super) events: Vec<Value>,
+    /// The node's local state before the step, if a tracker sees a change.
+    pub(super) before: Option<u32>,
     /// The node's local state after the step.
     pub(super) local: u32,
 }
@@ -164,6 +172,8 @@ impl<'a> Values<'a> {
             calls: scenario.node_ids().map(|_| Calls::default()).collect(),
             usages: Interned::default(),
             monitors: Interned::default(),
+            with_predicates: monitors_with(scenario, AnyInvariant::checks_monitor),
+            predicate_monitors: Interned::default(),
             with_actions: Vec::new(),
             costs: Interned::default(),
             charged_for: Vec::new(),
@@ -205,6 +215,7 @@ impl<'a> Values<'a> {
             node: NodeId(0),
             act: None,
             events: Vec::new(),
+            before: None,
             local: UNKNOWN,
         });
         values.intern_note(&Observations::default());
@@ -442,6 +453,9 @@ impl<'a> Values<'a> {
             let violated = self.monitors[id].iter().any(|monitor| monitor.violation.is_some());
             tables.violated.push(violated);
             tables.any_violation |= violated;
+
+            let read = self.with_predicates.iter().map(|index| self.monitors[id][*index].clone());
+            tables.predicate_monitors.push(self.predicate_monitors.intern(read.collect()));
         }
         id
     }

@@ -133,7 +133,7 @@ pub(super) fn qualify(scenario: &AnyScenario, limits: &Limits) -> Result<(), Fal
 fn needs_full_search(scenario: &AnyScenario, invariant: &AnyInvariant) -> Option<&'static str> {
     let is_set = scenario.links == Links::Set;
     match invariant.kind() {
-        InvariantKind::Node | InvariantKind::Nodes => None,
+        InvariantKind::Node | InvariantKind::Nodes | InvariantKind::Tracking => None,
         // It loses the messages in flight, and so reads only the nodes.
         InvariantKind::Converges if is_set && scenario.allows_implicit_loss() => None,
         InvariantKind::Converges | InvariantKind::Recovers => Some("checks recovery"),
@@ -150,8 +150,10 @@ fn needs_full_search(scenario: &AnyScenario, invariant: &AnyInvariant) -> Option
 
 /// Returns what reads several nodes at once, or another node than the one that takes a step.
 fn reads_several_nodes(scenario: &AnyScenario) -> Option<String> {
-    let invariant = scenario.invariants.iter().find(|invariant| {
-        !matches!(invariant.kind(), InvariantKind::Node | InvariantKind::History)
+    let invariant = scenario.invariants.iter().find(|invariant| match invariant.kind() {
+        InvariantKind::Node | InvariantKind::History => false,
+        InvariantKind::Tracking => invariant.checks_monitor(),
+        _ => true,
     });
     let goal = scenario.goals.iter().find(|goal| matches!(goal.condition, GoalCondition::Nodes(_)));
     let name = invariant.map(|invariant| invariant.name).or(goal.map(|goal| goal.name));

@@ -3,18 +3,24 @@
 //! Each becomes an invariant that fails as soon as it occurs. A few random walks on the scenario's own
 //! links usually violate them all, and a search looks for the others.
 
+use std::any::Any;
+use std::cmp::Ordering;
 use std::collections::BTreeSet;
+use std::hash::{Hash, Hasher};
+use std::sync::Arc;
 
 use crate::explore::error::Fallback;
 use crate::explore::{Exploration, Limits, reduction};
 use crate::invariants::{InvariantResult, violated};
 use crate::observer::Observer;
-use crate::protocol::{Act, ClientId};
-use crate::scenario::invariant::{MonitorState, Observed};
+use crate::protocol::{Act, ClientId, NodeId};
+use crate::scenario::Scope;
+use crate::scenario::invariant::{Earlier, Monitor, MonitorState, Observed, downcast};
 use crate::scenario::missed::{Missed, Subject};
+use crate::scenario::tracker::Cause;
 use crate::system::SearchState;
 use crate::system::search_state::initial_monitors;
-use crate::system::untyped::{AnyInvariant, AnyProtocol, AnyScenario, AnyStep};
+use crate::system::untyped::{AnyInvariant, AnyNode, AnyProtocol, AnyScenario, AnyStep};
 use crate::util::random::{Purpose, below, stream};
 
 const WITNESS: &str = "(witness)";
@@ -74,6 +80,62 @@ fn fail_if(has_occurred: bool) -> InvariantResult {
     if has_occurred { violated("it has occurred") } else { Ok(()) }
 }
 
+/// A monitor that fails once another has seen its subject.
+#[derive(Clone, Debug)]
+struct Watching {
+    state: MonitorState<AnyProtocol>,
+    initial: Arc<MonitorState<AnyProtocol>>,
+}
+
+impl Watching {
+    fn result(&self) -> InvariantResult {
+        let monitor = &self.state.monitor;
+        let is_recorded = monitor.subject() == Some(Subject::Record) && self.state != *self.initial;
+        fail_if(monitor.has_seen_action() || is_recorded)
+    }
+}
+
+impl Monitor<AnyProtocol> for Watching {
+    fn observe(&mut self, observed: &Observed<'_, AnyProtocol>) -> InvariantResult {
+        self.state.observe(observed);
+        self.result()
+    }
+    fn follows_nodes(&self) -> bool {
+        self.state.monitor.follows_nodes()
+    }
+    fn sees_change(&self, me: NodeId, before: &AnyNode, after: &AnyNode) -> bool {
+        self.state.monitor.sees_change(me, before, after)
+    }
+    fn observe_node(
+        &mut self,
+        me: NodeId,
+        earlier: Earlier<'_, AnyProtocol>,
+        node: &AnyNode,
+        cause: Cause,
+    ) -> InvariantResult {
+        self.state.observe_node(me, earlier, node, cause);
+        self.result()
+    }
+    fn clone_box(&self) -> Box<dyn Monitor<AnyProtocol>> {
+        Box::new(self.clone())
+    }
+    fn dyn_cmp(&self, other: &dyn Monitor<AnyProtocol>) -> Ordering {
+        self.state.cmp(&downcast::<_, Self>(other).state)
+    }
+    fn dyn_eq(&self, other: &dyn Monitor<AnyProtocol>) -> bool {
+        self.state == downcast::<_, Self>(other).state
+    }
+    fn dyn_hash(&self, mut hasher: &mut dyn Hasher) {
+        self.state.hash(&mut hasher);
+    }
+    fn is_stateful(&self) -> bool {
+        self.state.monitor.is_stateful()
+    }
+    fn as_any(&self) -> &dyn Any {
+        self
+    }
+}
+
 /// Returns a witness for the subject of each monitor that is checked.
 fn of_subjects(scenario: &AnyScenario, only: Option<&str>) -> Vec<Witness> {
     let with_monitor = scenario.invariants.iter().filter(|invariant| invariant.has_monitor());
@@ -81,15 +143,9 @@ fn of_subjects(scenario: &AnyScenario, only: Option<&str>) -> Vec<Witness> {
         let property = invariant.name;
         let subject = invariant.subject().filter(|_| only.is_none_or(|only| only == property))?;
 
-        let monitor = initial.clone();
-        let watch = move |state: &mut MonitorState<_>, observed: &Observed<'_, _>| {
-            state.observe(observed);
-            fail_if(
-                state.monitor.has_seen_action() || subject == Subject::Record && *state != initial,
-            )
-        };
+        let monitor = Watching { state: initial.clone(), initial: Arc::new(initial) };
         Some(Witness {
-            invariant: AnyInvariant::history_capturing(WITNESS, "", monitor, watch),
+            invariant: AnyInvariant::new(WITNESS, "", Scope::History(Box::new(monitor))),
             otherwise: Missed::Subject { property, subject },
         })
     };

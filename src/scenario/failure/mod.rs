@@ -81,6 +81,8 @@ pub(crate) enum Cause {
     Nondeterminism,
     /// Equal changes have given a document two views.
     TwoViews,
+    /// A history variable has given two things one identity. This ends a run, but is never confirmed.
+    Ambiguous,
     /// A behaviour is not fair to an action of a specification.
     Fairness,
 }
@@ -207,6 +209,10 @@ impl Reason {
         !matches!(*self.cause, Cause::Unconverged(_))
     }
 
+    pub(crate) fn is_ambiguity(&self) -> bool {
+        *self.cause == Cause::Ambiguous
+    }
+
     /// Returns the same text for a run that was cut off, and so is no violation.
     pub(crate) fn undecided(self) -> Reason {
         Reason::new(Cause::Undecided, self.text)
@@ -225,6 +231,7 @@ impl From<InvariantError> for Reason {
             ErrorKind::Stated => Cause::Predicate,
             ErrorKind::Signed(hash) => Cause::Signed(hash),
             ErrorKind::TwoViews => Cause::TwoViews,
+            ErrorKind::Ambiguous => Cause::Ambiguous,
         };
         Reason::new(cause, error.to_string())
     }
@@ -379,6 +386,11 @@ impl Violation {
     /// Returns whether this is no violation, but a run after faults stop that was cut off.
     pub(crate) fn is_undecided(&self) -> bool {
         self.details.cause == Cause::Undecided
+    }
+
+    /// Returns whether this is no violation, but a history variable that cannot be trusted.
+    pub(crate) fn is_ambiguity(&self) -> bool {
+        self.details.cause == Cause::Ambiguous
     }
 
     /// Returns whether equal changes have given a document two views.

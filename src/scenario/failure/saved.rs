@@ -109,7 +109,7 @@ impl Details {
     #[inline]
     pub(crate) fn to_saved(&self) -> (SavedFailure, SavedNeeds) {
         let cause = match self.cause.clone() {
-            Cause::Predicate => None,
+            Cause::Predicate | Cause::Ambiguous => None,
             Cause::Undecided => Some(SavedCause::Undecided),
             Cause::Signed(hash) => Some(SavedCause::Signature(Hex(hash))),
             Cause::Panic { source, .. } => Some(SavedCause::Panic(source)),

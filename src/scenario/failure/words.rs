@@ -80,7 +80,9 @@ impl Unrecovering {
 impl Cause {
     fn words(&self) -> String {
         match self {
-            Cause::Predicate | Cause::Signed(_) | Cause::Undecided => String::new(),
+            Cause::Predicate | Cause::Signed(_) | Cause::Undecided | Cause::Ambiguous => {
+                String::new()
+            }
             Cause::Panic { source, .. } => match source {
                 PanicSource::Handler(node) => format!("{node}'s handler panicked: "),
                 PanicSource::TransitionSystem => "the transition system panicked: ".to_string(),

@@ -120,7 +120,7 @@ fn sparse<S: Serializer>(fields: &impl Serialize, serializer: S) -> Result<S::Ok
 impl CampaignState {
     /// The revision of this simulator. It is raised whenever a seed gives other runs, or a run another
     /// result. Only a campaign of the same revision can continue.
-    pub const REVISION: u64 = 5;
+    pub const REVISION: u64 = 6;
 
     /// Returns why the campaign cannot continue, if it has another revision.
     pub fn revision_conflict(&self) -> Option<String> {

@@ -228,9 +228,7 @@ impl CampaignTotals {
         };
         if self.results.runs > 0 {
             let first = runner.campaign.first;
-            let Outcome { digest, unmoved, .. } = runner.outcome_of(first).1;
-            // A file of 0.2.0 lists every monitor whose state has not changed, even if it saw its subject.
-            self.results.unmoved.retain(|monitor| unmoved.contains(monitor));
+            let Outcome { digest, .. } = runner.outcome_of(first).1;
             let others = &self.results.other_first_digests;
             if digest != self.first_digest && !others.contains(&format!("{digest:016x}")) {
                 return Err(changed(first));

@@ -5,6 +5,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use serde_json::{Value, json};
 use splitbrain::catalog::build;
 use splitbrain::conformance::{Log, LogReport, check_log};
+use splitbrain::properties::Tracker;
 use splitbrain::settings::Clocks;
 use splitbrain::simulate::SimulationConfig;
 use splitbrain::testing::assert_reproduces;
@@ -164,6 +165,41 @@ fn a_violation_that_depends_on_the_order_of_concurrent_lines_is_inconclusive() {
     let ends_inside = [&ordered[..], &[receives(0), receives(1)]].concat();
     let found = doors().check_log(&complete(&ends_inside));
     assert_violated(&found, "exclusion");
+}
+
+#[test]
+fn a_tracker_sees_the_changes_and_the_nodes_of_a_log() {
+    let tracking = |tracker| {
+        Scenario::new("doors", Door, 2).invariant(Invariant::tracking("it", "It holds.", tracker))
+    };
+    let leaves = [input(0, "Enter"), input(0, "Leave")];
+    let both = [&leaves[..], &[input(1, "Enter")]].concat();
+
+    // Leaving emits no event.
+    let stays = tracking(Tracker::<Door, _>::new(false).on_change(
+        |inside| *inside,
+        |_, change| require(change.before != Some(&true), "it leaves"),
+    ));
+    stays.check_log(&complete(&leaves[..1])).assert_conforms();
+    assert_eq!(stays.check_log(&complete(&leaves)).verdict.exit_code(), 1);
+
+    // Once a node has left, none is inside.
+    let closed = Tracker::<Door, _>::new(false)
+        .on_change(
+            |inside| *inside,
+            |has_left, change| {
+                *has_left |= change.before == Some(&true);
+                Ok(())
+            },
+        )
+        .check(|_, has_left, nodes| require(!(*has_left && nodes[1].state), "n1 is inside"));
+    let closed = tracking(closed);
+    closed.check_log(&complete(&leaves)).assert_conforms();
+    assert_eq!(closed.check_log(&complete(&both)).verdict.exit_code(), 1);
+
+    // n1 may have left first.
+    let unordered = [&both[..], &[input(1, "Leave")]].concat();
+    assert_ne!(closed.check_log(&complete(&unordered)).verdict.exit_code(), 1);
 }
 
 #[test]

@@ -39,6 +39,8 @@ const ALSO_VIOLATED: &[(&str, &str, &str, &str, Settings<'_>)] = &[
     ("lock", "leases-agree", "clock-skew", "wide-retry", &[]),
     ("replicated_lock", "store-linearizable", "no-fencing", "reads", &[("servers", 1)]),
     ("crdt", "merge-laws", "merge-sum", "g-counter", &[]),
+    ("crdt", "no-update-lost", "copy-replaced", "g-counter", &[("disk", 0)]),
+    ("crdt_store", "no-update-lost", "store-replaced", "push", &[("disk", 0), ("keys", 1)]),
     ("crdt", "strong-list", "erase-orphans", "sequence", &[]),
     ("two_phase_commit", "transaction-decided", "waits-for-lost-votes", "crash", &[]),
     (

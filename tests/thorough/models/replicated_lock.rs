@@ -20,7 +20,6 @@ fn raft_bugs_are_visible_through_the_lock() {
         ("leader-completeness", 14),
         ("log-matching", 16),
         ("state-machine-safety", 18),
-        ("one-holder-per-token", 19),
         ("linearizability", 19),
     ];
     for (invariant, steps) in table {
@@ -28,6 +27,13 @@ fn raft_bugs_are_visible_through_the_lock() {
         let found = typed::shortest(&ReplicatedLockModel, scenario, bug, settings, &limits);
         assert_eq!(found, Some(steps), "{invariant}");
     }
+
+    // The scenario lacks this one, because only the bug makes a second grant.
+    let granted = typed::scenario(&ReplicatedLockModel, scenario, Some(bug), settings)
+        .invariant(splitbrain::properties::fencing::one_holder_per_token());
+    let name = "one-holder-per-token";
+    let found = test_support::engine::run_search(&granted, &only(name, 400_000)).found;
+    assert_eq!(found.iter().find(|it| it.invariant == name).map(|it| it.trace.len()), Some(19));
 }
 
 #[test]

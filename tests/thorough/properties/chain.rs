@@ -1,7 +1,10 @@
 //! Chain ordering, on servers that take whichever state a script dictates.
 
 use splitbrain::properties::chain::{self, ChainReplication};
-use splitbrain::{Faults, Goal, NodeId, Nodes, Nothing, Outbox, Protocol, Scenario, To, data};
+use splitbrain::{
+    Faults, Goal, Invariant, NodeId, Nodes, Nothing, Outbox, Protocol, Scenario, To, data,
+};
+use test_support::engine::assert_verdict;
 
 /// The chain is n0, n1. The server n2 is outside.
 #[data(Saved)]
@@ -19,10 +22,9 @@ enum Action {
     Apply(char),
     Clean(usize),
     Reply(char),
-    Reconfigure,
 }
 
-use Action::{Apply, Clean, Reconfigure, Reply};
+use Action::{Apply, Clean, Reply};
 
 impl Protocol for Scripted {
     type State = Server;
@@ -39,7 +41,7 @@ impl Protocol for Scripted {
         match action {
             Apply(update) => server.history.push(update),
             Clean(updates) => server.clean = updates,
-            Reply(_) | Reconfigure => out.emit(action),
+            Reply(_) => out.emit(action),
         }
     }
 
@@ -64,10 +66,6 @@ impl ChainReplication for Scripted {
     fn acknowledged(event: &Action) -> Option<char> {
         if let Reply(update) = *event { Some(update) } else { None }
     }
-
-    fn is_reconfiguration(event: &Action) -> bool {
-        *event == Reconfigure
-    }
 }
 
 /// The actions in order, each with its server.
@@ -88,7 +86,6 @@ fn updates_that_flow_down_the_chain_pass() {
         (1, Apply('a')),
         (1, Reply('a')),
         (0, Clean(1)),
-        (1, Reconfigure),
     ])
     .explore()
     .assert_holds();
@@ -108,11 +105,7 @@ fn each_rule_rejects_its_violation() {
             "clean-is-everywhere",
             "n0 calls update 1 clean, and n1 has only 0",
         ),
-        (
-            &[(0, Apply('a')), (1, Apply('a')), (1, Reply('a')), (2, Reconfigure)],
-            "durability",
-            "n2 lacks a, which was acknowledged",
-        ),
+        (&[(0, Apply('a')), (0, Reply('a'))], "durability", "n1 lacks a, which was acknowledged"),
     ];
     for (script, name, reason) in cases {
         assert_eq!(scenario(script).explore().assert_violates(name).reason, reason);
@@ -131,4 +124,11 @@ fn a_member_that_is_down_is_skipped() {
         .goal(Goal::node("clean", "An update is clean.", |node| node.state.clean == 1))
         .explore()
         .assert_holds();
+}
+
+#[test]
+fn a_chain_without_an_acknowledgement_is_vacuous_beside_any_other_monitor() {
+    let other = Invariant::history("other", "It holds.", (), |(), _| Ok(()));
+    let checked = scenario(&[(0, Apply('a')), (1, Apply('a'))]).invariant(other).explore();
+    assert_verdict(&checked.verdict, "vacuous");
 }

@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use splitbrain::properties::convergence::{self, Convergence};
 use splitbrain::simulate::{self, Plan};
 use splitbrain::{Faults, Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, To, Units, data};
+use test_support::engine::assert_verdict;
 
 #[data(Copy, Saved)]
 enum Registers {
@@ -18,6 +19,8 @@ enum Registers {
     /// The node sends nothing.
     Silent(NodeId),
     Forgets,
+    /// Replicas have no object.
+    Unreported,
 }
 
 /// The owner is not part of the replicated state.
@@ -25,6 +28,8 @@ enum Registers {
 struct Register {
     owner: NodeId,
     value: u8,
+    /// Metadata, which only a wrong merge changes.
+    merges: u8,
 }
 
 type Store = BTreeMap<char, (Register, BTreeSet<u8>)>;
@@ -34,7 +39,7 @@ impl Protocol for Registers {
     type Message = (char, u8);
     type Timer = Nothing;
     type Input = (char, u8);
-    type Event = ();
+    type Event = Nothing;
 
     fn start(&self, _: &mut Outbox<Self>) -> Store {
         Store::new()
@@ -48,8 +53,11 @@ impl Protocol for Registers {
     }
 
     fn on_message(&self, store: &mut Store, _: NodeId, write: (char, u8), out: &mut Outbox<Self>) {
+        if *self == Registers::Unreported {
+            return;
+        }
         let (key, value) = write;
-        let first = (Register { owner: out.me(), value }, BTreeSet::new());
+        let first = (Register { owner: out.me(), value, merges: 0 }, BTreeSet::new());
         let (register, written) = store.entry(key).or_insert(first);
         register.value = match self {
             Registers::Least => register.value.min(value),
@@ -57,7 +65,6 @@ impl Protocol for Registers {
             _ => register.value.max(value),
         };
         written.insert(value);
-        out.emit(());
     }
 
     fn restart(&self, crashed: &Store, _: &mut Outbox<Self>) -> Store {
@@ -140,15 +147,15 @@ fn the_order_of_updates_must_not_matter() {
     let overwrites = scenario(Registers::Overwrites, CONFLICT);
     let reason = "same updates of the key 'a', but their states differ (they read 2 and 1)";
     assert_rejects(overwrites.clone(), convergence::converged(), reason);
-    assert_rejects(overwrites, convergence::heals(), "after the updates {1, 2} and {1, 2}");
+    assert_rejects(overwrites, convergence::heals(), "after the same updates, they read 2 and 1");
 }
 
 #[test]
 fn every_update_must_reach_every_replica() {
     for (silent, writes, reason) in [
-        (0, [('a', 1), ('b', 2)], "n1 lacks the key 'a', which n0 has"),
-        (1, [('b', 1), ('a', 2)], "n0 lacks the key 'a', which n1 has"),
-        (1, [('a', 1), ('b', 2)], "n0 lacks the key 'b', which n1 has"),
+        (0, [('a', 1), ('b', 2)], "under the key 'a': n1 lacks {1}"),
+        (1, [('b', 1), ('a', 2)], "under the key 'a': n0 lacks {2}"),
+        (1, [('a', 1), ('b', 2)], "under the key 'b': n0 lacks {2}"),
     ] {
         let silent = scenario(Registers::Silent(NodeId(silent)), &writes);
         assert_rejects(silent.clone(), convergence::heals(), reason);
@@ -156,14 +163,34 @@ fn every_update_must_reach_every_replica() {
     }
     let correct = scenario(Registers::Correct, CONFLICT);
     correct.clone().invariant(convergence::heals_within(1.s())).explore().assert_holds();
-    assert_rejects(correct, convergence::heals().despite_loss(), "lacks the key 'a'");
+    assert_rejects(correct, convergence::heals().despite_loss(), "under the key 'a'");
 }
 
 #[test]
 fn a_restart_must_lose_no_update() {
     let faults = Faults { crashes: 1, restarts: 1, ..Faults::NONE };
     let forgets = scenario(Registers::Forgets, &[('a', 1)]).faults(faults);
-    assert_rejects(forgets, remembers(), "n0 had seen {1}, and has seen nothing now");
+    assert_rejects(forgets, remembers(), "n0 loses {1}");
+}
+
+#[test]
+fn replicas_whose_updates_never_differ_make_a_check_vacuous() {
+    let check = |registers, writes| {
+        let other = Invariant::history("other", "It holds.", (), |(), _| Ok(()));
+        scenario(registers, writes)
+            .with_invariants(convergence::invariants())
+            .invariant(other)
+            .check()
+    };
+    assert_verdict(&check(Registers::Unreported, CONFLICT).verdict, "vacuous");
+    assert_verdict(&check(Registers::Correct, &CONFLICT[..1]).verdict, "vacuous");
+}
+
+#[test]
+fn metadata_that_differs_is_shown() {
+    let laws = convergence::merge_laws::<Registers>(|_, mine, _| mine.merges += 1);
+    let reason = "both read 1, but `Convergence::normalized` keeps this difference: merges: 1 → 0";
+    assert_rejects(scenario(Registers::Correct, &CONFLICT[..1]), laws, reason);
 }
 
 #[test]
@@ -196,7 +223,7 @@ fn a_simulation_checks_the_laws_when_a_value_changes() {
 #[test]
 fn a_merge_may_change_what_is_not_replicated() {
     let marking = convergence::merge_laws::<Registers>(|_, mine, theirs| {
-        *mine = Register { owner: NodeId(1), value: mine.value.max(theirs.value) };
+        *mine = Register { owner: NodeId(1), value: mine.value.max(theirs.value), merges: 0 };
     });
     scenario(Registers::Correct, CONFLICT).invariant(marking).explore().assert_holds();
 }

@@ -2,8 +2,9 @@
 
 use splitbrain::properties::fencing::{self, Fence, Fencing, FencingEvent, Token};
 use splitbrain::{Faults, Invariant, Node, NodeId, Nothing, Outbox, Protocol, Scenario, To, data};
+use test_support::engine::assert_verdict;
 
-use Act::{Abandons, Acquires, Found, Reads, Stored, Writes, Wrote};
+use Act::{Abandons, Acquires, Found, Grants, Reads, Stored, Writes, Wrote};
 
 const ALICE: NodeId = NodeId(0);
 const BOB: NodeId = NodeId(1);
@@ -21,6 +22,7 @@ struct Script;
 #[data(Copy, Saved)]
 enum Act {
     Acquires(NodeId, u32),
+    Grants(NodeId, u32),
     Reads,
     Found(Fence),
     Writes(Fence, Option<Fence>),
@@ -57,7 +59,9 @@ impl Fencing for Script {
 
     fn fencing_event(act: &Act, _: &Option<Token>) -> Option<FencingEvent> {
         Some(match *act {
-            Acquires(holder, token) => FencingEvent::Granted { token: Token(token), holder },
+            Acquires(holder, token) | Grants(holder, token) => {
+                FencingEvent::Granted { token: Token(token), holder }
+            }
             Reads => FencingEvent::Reads,
             Found(fence) => FencingEvent::Found(fence),
             Writes(fence, over) => FencingEvent::Writes { fence, over },
@@ -78,7 +82,10 @@ fn scenario(history: &[(NodeId, Act)]) -> Scenario<Script> {
 
 #[track_caller]
 fn assert_accepts(history: &[(NodeId, Act)]) {
-    scenario(history).with_invariants(fencing::invariants()).explore().assert_holds();
+    // Without two grants, the check would be vacuous.
+    let grants = [8, 9].map(|token| (STORE, Grants(ALICE, token)));
+    let history = [history, &[(BOB, Abandons)], &grants].concat();
+    scenario(&history).with_invariants(fencing::invariants()).explore().assert_holds();
 }
 
 /// The invariant must accept the history until its last event, and be one of `invariants`.
@@ -88,7 +95,7 @@ fn assert_rejects(invariant: Invariant<Script>, history: &[(NodeId, Act)], reaso
     assert!(fencing::invariants::<Script>().iter().any(|other| other.name == name));
 
     let prefix = &history[..history.len() - 1];
-    scenario(prefix).invariant(invariant.clone()).explore().assert_holds();
+    assert!(scenario(prefix).invariant(invariant.clone()).explore().counterexample.is_none());
 
     let checked = scenario(history).invariant(invariant).explore();
     let found = &checked.assert_violates(name).reason;
@@ -142,6 +149,33 @@ fn only_running_holders_exclude_each_other() {
         .faults(Faults { crashes: 1, ..Faults::NONE })
         .input_guard(|nodes, node, _| node == ALICE || !nodes[ALICE.index()].up);
     after_crash.invariant(fencing::mutual_exclusion()).explore().assert_holds();
+}
+
+#[test]
+fn no_token_is_held_after_a_greater_one_was_granted() {
+    let history = [(BOB, Acquires(BOB, 2)), (BOB, Abandons), (ALICE, Acquires(ALICE, 1))];
+    let reason = "n0 believes that it holds the lock with token 1, but n1 was granted token 2";
+    assert_rejects(fencing::mutual_exclusion(), &history, reason);
+}
+
+#[test]
+fn a_renewal_may_give_the_holder_a_greater_token() {
+    let history = [(ALICE, Acquires(ALICE, 1)), (STORE, Grants(ALICE, 2))];
+    scenario(&history).invariant(fencing::mutual_exclusion()).explore().assert_holds();
+}
+
+#[test]
+fn a_single_grant_makes_a_check_vacuous() {
+    let history = [vec![(ALICE, Acquires(ALICE, 1))], update(ALICE, INITIAL, FIRST)].concat();
+    let checked = scenario(&history).with_invariants(fencing::invariants()).explore();
+    assert_verdict(&checked.verdict, "vacuous");
+}
+
+#[test]
+fn mutual_exclusion_is_not_exercised_unless_a_token_is_held() {
+    let history = update(ALICE, INITIAL, FIRST);
+    let checked = scenario(&history).invariant(fencing::mutual_exclusion()).explore();
+    assert_verdict(&checked.verdict, "vacuous");
 }
 
 #[test]

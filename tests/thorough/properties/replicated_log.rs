@@ -3,6 +3,7 @@
 use splitbrain::adapters::{AsReplica, Replica, ReplicaEvent, log_invariants};
 use splitbrain::properties::replicated_log::{self, ReplicatedLog};
 use splitbrain::{Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, To, data};
+use test_support::engine::assert_verdict;
 
 #[data(Saved)]
 struct Scripted;
@@ -15,6 +16,8 @@ struct Server {
     committed: usize,
     compacted: usize,
     log: Vec<u64>,
+    /// Whether it emits no event, and has a commit index instead.
+    is_silent: bool,
 }
 
 impl AsReplica for Server {
@@ -36,7 +39,9 @@ impl Protocol for Scripted {
     }
 
     fn on_input(&self, server: &mut Server, next: Server, out: &mut Outbox<Self>) {
-        next.replica().emit_changes(&server.replica(), out);
+        if !next.is_silent {
+            next.replica().emit_changes(&server.replica(), out);
+        }
         *server = next;
     }
 
@@ -45,10 +50,6 @@ impl Protocol for Scripted {
 
 impl ReplicatedLog for Scripted {
     type Entry = u64;
-
-    fn elected(event: &ReplicaEvent) -> Option<u64> {
-        if let ReplicaEvent::Leads { term } = *event { Some(term) } else { None }
-    }
 
     fn committed(event: &ReplicaEvent, _: &Server) -> Option<(usize, u64)> {
         let ReplicaEvent::Committed { place, entry } = *event else { return None };
@@ -61,6 +62,10 @@ impl ReplicatedLog for Scripted {
 
     fn log(server: &Server) -> Vec<(u64, &u64)> {
         server.log[server.compacted..].iter().map(|term| (*term, term)).collect()
+    }
+
+    fn commit_index(server: &Server) -> usize {
+        if server.is_silent { server.committed } else { 0 }
     }
 
     fn compacted(server: &Server) -> usize {
@@ -97,8 +102,8 @@ fn legal_histories_pass() {
         [leader(1, &[1, 1], 1), leader(2, &[1, 2], 2)],
         // The winner of an earlier term learns of it late.
         [leader(3, &[3], 1), leader(2, &[], 0)],
-        // Only a leader's term says when an entry was committed.
-        [follower(&[3], 1), leader(2, &[], 0)],
+        // A follower's commit is of the highest term so far.
+        [leader(2, &[], 0), follower(&[3], 1)],
         [follower(&[1, 1, 2], 2), follower(&[1, 1], 2)],
     ] {
         scenario(states.clone(), replicated_log::invariants()).explore().assert_holds();
@@ -117,7 +122,7 @@ fn each_rule_rejects_its_violation() {
         (
             [follower(&[1, 1, 4], 0), follower(&[1, 2, 4], 0)],
             "log-matching",
-            "n0 and n1 have entry 3 of the same term, and differ up to there",
+            "n0 and n1 have entry 3 of the same term, and differ at entry 2",
         ),
         (
             [leader(1, &[1], 1), leader(2, &[], 0)],
@@ -173,7 +178,7 @@ fn a_snapshot_stands_for_its_entries_and_no_others() {
     let checked = check([follower(&[1, 1, 4], 0), compacted(1, follower(&[1, 2, 4], 0))]);
     assert_eq!(
         checked.assert_violates("log-matching").reason,
-        "n0 and n1 have entry 3 of the same term, and differ up to there"
+        "n0 and n1 have entry 3 of the same term, and differ at entry 2"
     );
 }
 
@@ -188,4 +193,49 @@ fn entries_of_one_index_and_term_must_have_the_same_content() {
     };
     check(7, 7).assert_holds();
     check(7, 8).assert_violates("log-matching");
+}
+
+#[test]
+fn two_leaders_of_one_term_need_no_event() {
+    let silent = Server { is_silent: true, ..leader(1, &[], 0) };
+    scenario([silent.clone(), silent], replicated_log::invariants())
+        .check()
+        .assert_violates("election-safety");
+}
+
+#[test]
+fn a_log_without_a_leader_or_a_commit_is_vacuous_beside_any_other_monitor() {
+    let other = Invariant::history("other", "It holds.", (), |(), _| Ok(()));
+    let check =
+        |states| scenario(states, replicated_log::invariants()).invariant(other.clone()).explore();
+
+    assert_verdict(&check([follower(&[1], 0), follower(&[1], 0)]).verdict, "vacuous");
+    check([leader(1, &[1], 0), follower(&[1], 0)]).assert_holds();
+    check([follower(&[1], 1), follower(&[1], 0)]).assert_holds();
+}
+
+#[test]
+fn a_leader_may_commit_and_compact_an_entry_in_one_step() {
+    let silent = |server| Server { is_silent: true, ..server };
+    let script = [
+        (0, silent(leader(1, &[1], 0))),
+        (0, silent(compacted(1, leader(1, &[1], 1)))),
+        (1, silent(leader(2, &[], 0))),
+    ];
+    Scenario::new("scripted", Scripted, 2)
+        .client(script.map(|(node, server)| (To::Node(NodeId(node)), server)))
+        .with_invariants(replicated_log::invariants())
+        .explore()
+        .assert_violates("leader-completeness");
+}
+
+#[test]
+fn a_leader_must_keep_its_snapshot() {
+    let states = [compacted(1, leader(1, &[1], 1)), leader(1, &[], 0)];
+    let checked = Scenario::new("scripted", Scripted, 1)
+        .client(states.map(|server| (To::Any, server)))
+        .with_invariants(replicated_log::invariants())
+        .explore();
+    let reason = "n0 leads term 1, and removes its snapshot";
+    assert_eq!(checked.assert_violates("leader-append-only").reason, reason);
 }

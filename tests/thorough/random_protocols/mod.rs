@@ -9,6 +9,7 @@ mod outlines;
 mod refactoring;
 mod rules;
 mod simulation;
+mod trackers;
 
 use std::collections::BTreeMap;
 

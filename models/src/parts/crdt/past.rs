@@ -97,6 +97,15 @@ impl Updates for Past {
     fn describe(&self) -> String {
         self.to_string()
     }
+
+    fn describe_missing(&self, all: &Self) -> String {
+        let missing = all.updates().map(|(dot, _)| *dot).filter(|dot| !self.contains(*dot));
+        missing.collect::<DotContext>().to_string()
+    }
+
+    fn regains(&self, before: &Self, erased: &Self) -> bool {
+        erased.updates().any(|(dot, _)| self.contains(*dot) && !before.contains(*dot))
+    }
 }
 
 impl Past {

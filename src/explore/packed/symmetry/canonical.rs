@@ -26,6 +26,8 @@ pub(crate) struct CanonicalForms {
     pub(crate) nodes: Vec<SlotImages>,
     pub(crate) usages: Orbits,
     pub(crate) monitors: Orbits,
+    /// The same for just the monitors that have a predicate.
+    pub(crate) predicate_monitors: Orbits,
     /// `(0, ordering of the nodes' kinds) → index in orders`, which has the renamings that sort it.
     patterns: Rows,
     orders: Vec<Box<[u16]>>,
@@ -116,6 +118,7 @@ impl CanonicalForms {
             nodes: (0..nodes).map(|_| SlotImages::default()).collect(),
             usages: Orbits::global(),
             monitors: Orbits::global(),
+            predicate_monitors: Orbits::global(),
             patterns: Rows::default(),
             orders: Vec::new(),
         }

@@ -27,6 +27,7 @@
 //! | an input guard, a global constraint | all that it reads | `evaluate_under_renamings` |
 //! | a guard about one node | its local state | the same; `begin_renaming` widens the key unless subjects follow the renamings |
 //! | invariants and goals in known parts of a state | the part | `check_invariants_symmetric`, when the part is new |
+//! | the predicates of trackers | local states, their own monitors | the same; `learn_from_observations` proves that those monitors determine their images |
 //! | quiescent invariants in a state with work left | slots | `defers`, as the state is expanded; `CheckedParts` checks each state that is not |
 //! | invariants after a step out of the node constraint | local state | `can_skip_check_of_images` |
 //! | invariants after a lazy step | local state | `check_new_locals` |
@@ -107,8 +108,11 @@ impl Values<'_> {
         };
         // The empty observation and the initial monitors are their own images.
         let same = |id: u32| vec![id; group.len()];
+        let monitors = ids[nodes + 1];
+        let read = tables.predicate_monitors[monitors as usize];
         let consistent = value_images.observations.learn(&group, 0, &same(0)).is_ok()
-            && forms.monitors.learn(&group, 0, &same(ids[nodes + 1])).is_ok();
+            && forms.monitors.learn(&group, 0, &same(monitors)).is_ok()
+            && forms.predicate_monitors.learn(&group, 0, &same(read)).is_ok();
         assert!(consistent, "the first images contradict nothing");
         for node in 0..nodes {
             let local = |renaming: &Renaming| {
@@ -440,7 +444,10 @@ impl Values<'_> {
             pairs.iter().map(|pair| after(pair).expect("it is cached")).collect();
         let violated = |image: u32| self.monitors[image].iter().map(|one| one.violation.is_some());
         let other = images.iter().position(|image| violated(*image).ne(violated(images[0])));
-        let learned = forms_of(tables).monitors.learn(group, 0, &images);
+        let read = Vec::from_iter(images.iter().map(|id| tables.predicate_monitors[*id as usize]));
+        let forms = forms_of(tables);
+        let learned = forms.monitors.learn(group, 0, &images);
+        let learned = learned.and_then(|()| forms.predicate_monitors.learn(group, 0, &read));
         match other.or(learned.err().map(usize::from)) {
             None => Ok(()),
             Some(other) => Err(Asymmetry(format!(
@@ -575,13 +582,18 @@ impl Values<'_> {
     /// renaming.
     pub(crate) fn check_invariants_symmetric(
         &self,
+        tables: &Tables,
         mut image: SearchState,
         ids: &[u32],
         node: usize,
         goals: &[usize],
         (violated, reached): &(Vec<Violation>, Vec<usize>),
     ) -> Result<(), Asymmetry> {
-        let Some(ValueImages { group, locals, .. }) = &self.images else { return Ok(()) };
+        let (Some(ValueImages { group, locals, .. }), Some(forms)) =
+            (&self.images, &tables.symmetry)
+        else {
+            return Ok(());
+        };
         let slots = &ids[..self.nodes.len()];
         let own: Vec<u32> =
             self.nodes.iter().zip(slots).map(|(node, slot)| node.parts(*slot).0).collect();
@@ -598,6 +610,9 @@ impl Values<'_> {
                     }
                 }
             }
+            let monitors = forms.monitors.image(group, 0, ids[slots.len() + 1], renaming);
+            image.watches = Arc::clone(&self.monitors[monitors]);
+
             let last = LastStep::at(NodeId::at(group.node(renaming, node)), None);
             let (others, other_reached) = self.evaluate(&image, last, goals);
             if violated.is_empty() && others.is_empty() && other_reached == *reached {

@@ -14,6 +14,7 @@ use crate::scenario::Violation;
 use crate::scenario::audit::{AuditedStep, RunStatus};
 use crate::scenario::invariant::GoalCondition;
 use crate::scenario::rules::To;
+use crate::scenario::tracker::Cause;
 use crate::system::checks::violated_before_panic;
 use crate::system::search_state::violations_of;
 use crate::system::untyped::numbered_cluster::{
@@ -38,8 +39,17 @@ impl<P: Protocol> Cluster for TypedCluster<'_, P> {
         let goals = self.goals;
         let monitors = &mut self.monitors;
         let observations = &mut self.observations;
-        Dispatcher::new(&self.scenario.protocol, goals, monitors, observations)
-            .observe_events(me, &node, &self.out);
+        let mut dispatcher =
+            Dispatcher::new(&self.scenario.protocol, goals, monitors, observations);
+        // One at a time, because a panic violates only the invariant of its tracker.
+        for view in self.views.get_mut(me.index()).into_iter().flatten() {
+            let view = std::slice::from_mut(view);
+            let observe = || dispatcher.observe_views(me, view, &node, Cause::Start);
+            if let Err(panic) = try_user_code(observe) {
+                dispatcher.attribute_panic(&panic);
+            }
+        }
+        dispatcher.observe_events(me, &node, &self.out);
         self.unchanged.update(&self.monitors);
         self.world.nodes.push(Shared::new(node).into_owned());
         self.refine(|refinement, out, run| refinement.on_start(me, out, run));
@@ -120,6 +130,7 @@ impl<P: Protocol> Cluster for TypedCluster<'_, P> {
         let node = self.world.nodes[me.index()].make_mut();
         node.handle(&self.scenario.protocol, me, Occurrence::Tick, &mut self.out);
         self.record_tick(me);
+        self.observe_clock(me);
     }
 
     fn skip_ticks(&mut self, me: NodeId, now: u64) {
@@ -127,6 +138,7 @@ impl<P: Protocol> Cluster for TypedCluster<'_, P> {
         if self.level != RecordLevel::Nothing || self.refinement.is_some() {
             self.record_ticks(me, before.expect("it has a clock"), now);
         }
+        self.observe_clock(me);
     }
 
     fn allows_times(&self, times: &[(NodeId, u64)]) -> bool {
@@ -192,7 +204,7 @@ impl<P: Protocol> Cluster for TypedCluster<'_, P> {
         }
         let found = violations_of(self.scenario, &self.world, &self.monitors, self.scope);
         let is_selected = |found: &Violation| self.only.is_none_or(|only| only == found.invariant);
-        found.into_iter().find(is_selected)
+        found.into_iter().find(|found| is_selected(found) || found.is_ambiguity())
     }
 
     fn panicked(&mut self, panic: Panic, output: &mut StepOutput) -> Violation {

@@ -15,11 +15,11 @@ use crate::protocol::{
     Act, Chooser, ClientId, NodeId, Outbox, Protocol, Span, Step, TimerOrder, World,
 };
 use crate::scenario::audit::RunAudit;
-use crate::scenario::invariant::Goal;
-use crate::scenario::{MonitorState, Scenario};
+use crate::scenario::invariant::{Goal, LastView};
+use crate::scenario::{Invariant, MonitorState, Scenario};
 use crate::system::checks::Checks;
 use crate::system::refinement::simulation::RunRefinement;
-use crate::system::search_state::initial_monitors;
+use crate::system::search_state::{initial_monitors, monitors_with};
 use crate::system::untyped::AnyScenario;
 use crate::system::untyped::numbered_cluster::{Cluster, ClusterFactory, Listener, RecordLevel};
 use crate::system::untyped::scenario::typed_scenario;
@@ -39,6 +39,8 @@ pub(super) struct TypedClusterFactory<P: Protocol> {
     // What each cluster would otherwise compute again.
     goals: Vec<Goal<P>>,
     unchanged: UnchangedMonitors<P>,
+    /// The indices of the monitors that follow the nodes.
+    trackers: Vec<usize>,
     tracks_mailboxes: bool,
     logs_timers: bool,
 }
@@ -53,6 +55,7 @@ impl<P: Protocol> TypedClusterFactory<P> {
         TypedClusterFactory {
             goals: scenario.goals.iter().chain(&scenario.simulation.progress).cloned().collect(),
             unchanged: UnchangedMonitors::initial(&scenario),
+            trackers: monitors_with(&scenario, Invariant::follows_nodes),
             tracks_mailboxes: scenario.reads_messages(),
             logs_timers: scenario.has_model_timers() || scenario.runtime_kind().is_service(),
             scenario,
@@ -79,6 +82,12 @@ impl<P: Protocol> ClusterFactory for TypedClusterFactory<P> {
     }
 }
 
+/// Returns the views of a cluster before its nodes start.
+fn no_views(trackers: &[usize], nodes: usize) -> Vec<Vec<(usize, LastView)>> {
+    let of_node = |_| trackers.iter().map(|index| (*index, None)).collect();
+    if trackers.is_empty() { Vec::new() } else { (0..nodes).map(of_node).collect() }
+}
+
 /// A running cluster.
 struct TypedCluster<'a, P: Protocol> {
     scenario: &'a Scenario<P>,
@@ -103,6 +112,8 @@ struct TypedCluster<'a, P: Protocol> {
     /// The audit's inputs that are still to be given, last first.
     audit_inputs: Vec<(NodeId, P::Input)>,
     monitors: Vec<MonitorState<P>>,
+    /// By node: the last view that each tracker has had, with the index of its monitor. Empty if there is none.
+    views: Vec<Vec<(usize, LastView)>>,
     unchanged: UnchangedMonitors<P>,
     checks: Checks<'a, P>,
     refinement: Option<Box<RunRefinement<'a, P>>>,
@@ -167,6 +178,7 @@ impl<'a, P: Protocol> TypedCluster<'a, P> {
             audit,
             audit_inputs: Vec::new(),
             monitors: initial_monitors(scenario),
+            views: no_views(&factory.trackers, scenario.nodes),
             unchanged: factory.unchanged.clone(),
             checks: Checks::new(scenario),
             refinement: RunRefinement::of(scenario),

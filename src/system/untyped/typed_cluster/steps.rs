@@ -7,6 +7,7 @@ use crate::protocol::{Act, NodeId, Occurrence, Outbox, Panic, Protocol, Span, St
 use crate::scenario::Violation;
 use crate::scenario::invariant::GoalCondition;
 use crate::scenario::rules::To;
+use crate::scenario::tracker::Cause;
 use crate::system::refinement::simulation::{RunParts, RunRefinement};
 use crate::system::search_state::violations_of;
 use crate::system::untyped::numbered_cluster::{DynHash, RecordLevel, StepOutput, StepResult};
@@ -118,7 +119,7 @@ impl<'a, P: Protocol> TypedCluster<'a, P> {
                 changed = None;
             }
         }
-        if self.act.is_some() || !self.out.events.is_empty() {
+        if self.act.is_some() || !self.out.events.is_empty() || !self.views.is_empty() {
             self.observe_step(me, output);
             if !self.unchanged.indices.is_empty() {
                 self.unchanged.update(&self.monitors);
@@ -127,7 +128,7 @@ impl<'a, P: Protocol> TypedCluster<'a, P> {
         changed
     }
 
-    /// Records a step, and passes it or its events to monitors and goals.
+    /// Records a step, and passes it or its events to monitors and goals, and its node to trackers.
     pub(super) fn observe_step(&mut self, me: NodeId, output: &StepOutput) {
         self.observed = true;
         let step = self.act.take().map(|act| {
@@ -144,10 +145,29 @@ impl<'a, P: Protocol> TypedCluster<'a, P> {
         let dispatcher = Dispatcher::new(&self.scenario.protocol, goals, monitors, observations);
         let mut dispatcher = dispatcher.for_simulation(&output.reached);
         let node = &self.world.nodes[me.index()];
-        in_user_code(|| match &step {
-            Some(step) => dispatcher.observe_step(step, node, &self.out),
-            None => dispatcher.observe_events(me, node, &self.out),
+        in_user_code(|| {
+            if !self.views.is_empty() {
+                let cause = step.as_ref().map_or(Cause::Other, |step| Cause::of(&step.act));
+                dispatcher.observe_views(me, &mut self.views[me.index()], node, cause);
+            }
+            match &step {
+                Some(step) => dispatcher.observe_step(step, node, &self.out),
+                None => dispatcher.observe_events(me, node, &self.out),
+            }
         });
+    }
+
+    /// Shows trackers a node whose clock has advanced. That changes no view, but may be their subject.
+    pub(super) fn observe_clock(&mut self, me: NodeId) {
+        if self.views.is_empty() || self.unchanged.indices.is_empty() {
+            return;
+        }
+
+        let TypedCluster { scenario, world, monitors, observations, views, .. } = self;
+        let mut dispatcher = Dispatcher::new(&scenario.protocol, &[], monitors, observations);
+        let (views, node) = (&mut views[me.index()], &world.nodes[me.index()]);
+        in_user_code(|| dispatcher.observe_views(me, views, node, Cause::Other));
+        self.unchanged.update(&self.monitors);
     }
 
     /// Records the ticks of a node's clock since it was last read, and advances other clocks as far

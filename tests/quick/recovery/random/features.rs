@@ -3,6 +3,7 @@
 use splitbrain::connections::WithConnections;
 use splitbrain::engine::{Saved, walk};
 use splitbrain::play::{Label, StateView};
+use splitbrain::properties::Tracker;
 use splitbrain::settings::TimerBound;
 use splitbrain::simulate::{Answered, MinAvailable, SimulationConfig};
 use splitbrain::{
@@ -430,6 +431,13 @@ impl<N: Network> System<N> {
                     Ok(())
                 },
             ));
+            let tracker = Tracker::<Ring, _>::new(())
+                .on_change(
+                    |state| state.mode,
+                    |(), it| require(it.before != Some(it.after), "no change"),
+                )
+                .check(|_, (), _| Ok(()));
+            scenario = scenario.invariant(Invariant::tracking("changes", "It does.", tracker));
         }
         if self.requests > 0 {
             scenario = scenario.client(vec![input(false, self.request_subject); self.requests]);

@@ -113,8 +113,10 @@ pub fn compare<P: Protocol>(
 
 /// Removes the invariants that need the full search.
 pub fn keep_safety<P: Protocol>(scenario: &mut Scenario<P>) {
-    use InvariantKind::{History, Node, Nodes};
-    scenario.invariants.retain(|invariant| matches!(invariant.kind(), Node | Nodes | History));
+    use InvariantKind::{History, Node, Nodes, Tracking};
+    scenario
+        .invariants
+        .retain(|invariant| matches!(invariant.kind(), Node | Nodes | History | Tracking));
 }
 
 pub fn limits(symmetry: bool, threads: usize) -> Limits {
