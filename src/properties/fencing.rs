@@ -219,18 +219,24 @@ fn check_holders<P: Fencing>(granted: &Holders<P>, nodes: &Nodes<P>) -> Invarian
     let mut holders =
         running.filter_map(|(index, node)| Some((NodeId::at(index), P::held_token(node)?)));
     let Some((one, first)) = holders.next() else { return Ok(()) };
-    if let Some((other, second)) = holders.next() {
-        return violated(format!(
-            "{one} (token {first}) and {other} (token {second}) both believe to hold the lock"
-        ));
-    }
 
-    let mut greater = granted.iter().rev().take_while(|(token, _)| **token > first);
-    match greater.find(|(_, holder)| granted.get(&first) != Some(holder)) {
-        Some((token, holder)) => violated(format!(
-            "{one} believes that it holds the lock with token {first}, but {holder} was granted token {token}"
+    // One bug can cause both cases, so they share a reason. Otherwise it would count as two.
+    let outdated = |node: NodeId, held: Token, holder: &dyn Display, token: Token| {
+        violated(format!(
+            "{node} believes that it holds the lock with token {held}, but {holder} was granted token {token}"
+        ))
+    };
+    match holders.next() {
+        Some((other, second)) if first < second => outdated(one, first, &other, second),
+        Some((other, second)) if second < first => outdated(other, second, &one, first),
+        Some((other, second)) => violated(format!(
+            "{one} (token {first}) and {other} (token {second}) both believe to hold the lock"
         )),
-        None => Ok(()),
+        None => {
+            let mut greater = granted.iter().rev().take_while(|(token, _)| **token > first);
+            let other = greater.find(|(_, holder)| granted.get(&first) != Some(holder));
+            other.map_or(Ok(()), |(token, holder)| outdated(one, first, holder, *token))
+        }
     }
 }
 

@@ -143,7 +143,9 @@ fn a_token_has_one_holder() {
 #[test]
 fn only_running_holders_exclude_each_other() {
     let history = [(ALICE, Acquires(ALICE, 1)), (BOB, Acquires(BOB, 2))];
-    assert_rejects(fencing::mutual_exclusion(), &history, "n0 (token 1) and n1 (token 2) both");
+    assert_rejects(fencing::mutual_exclusion(), &history, "token 1, but n1 was granted token 2");
+    let same = [(ALICE, Acquires(ALICE, 1)), (BOB, Acquires(BOB, 1))];
+    assert_rejects(fencing::mutual_exclusion(), &same, "n0 (token 1) and n1 (token 1) both");
 
     let after_crash = scenario(&history)
         .faults(Faults { crashes: 1, ..Faults::NONE })
