@@ -9,13 +9,15 @@ use crate::{binary, decode};
 #[ignore = "needs Chromium; `.ci/run page` runs it"]
 fn a_holder_is_marked_only_until_its_lease_ends() {
     let mut browser = Browser::start();
-    for (bug, holders) in [("no-fencing", 1), ("clock-skew", 2)] {
+    // Both runs end after the grant to n2. With skew, the lease of n1 has not ended on its own clock.
+    for (bug, holder) in [("no-fencing", 2), ("clock-skew", 1)] {
         let server = Server::start(&format!("counterexamples/lock-{bug}.json"));
         browser.open(&format!("{}#end", server.1));
         browser.wait_until("at > 0 && at === run.length");
         let most = "Math.max(...frames.map(nodes => nodes.filter(it => it.leads).length))";
-        assert_eq!(browser.eval(most), holders, "{bug}");
-        assert_eq!(browser.eval("$('cards').innerText.match(/★/g).length"), holders, "{bug}");
+        assert_eq!(browser.eval(most), 1, "{bug}");
+        assert_eq!(browser.eval("frames.at(-1).findIndex(it => it.leads)"), holder, "{bug}");
+        assert_eq!(browser.eval("$('cards').innerText.match(/★/g).length"), 1, "{bug}");
         assert_eq!(browser.eval("$('cards').innerText.match(/clock/g).length"), 3, "{bug}");
     }
     browser.assert_no_errors();
