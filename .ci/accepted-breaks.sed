@@ -9,3 +9,10 @@
 /impl ReplicatedLog/s/\n    fn elected\([^\n]*\n[^\n]*\n    \}//
 s/\n    fn is_reconfiguration\([^\n]*\n[^\n]*\n    \}//
 s/Chain::is_reconfiguration/|event| *event == Event::Reconfigured/
+
+# `Recheck` was a second way to give `CheckOptions`.
+# Upgrade: Replace `Recheck::default()` with `CheckOptions::new()`, and `Recheck::QUICK` with `CheckOptions::new().states(20_000)`.
+s/(Recheck::(default\(\)|QUICK)(\.(accept_sample|states)\([0-9_]*\))*)\.runs\([0-9_]+\)/\1/g
+s/Recheck::default\(\)/splitbrain::testing::CheckOptions::new()/g
+s/Recheck::QUICK/splitbrain::testing::CheckOptions::new().states(20_000)/g
+s/\bRecheck, //g

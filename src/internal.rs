@@ -24,6 +24,7 @@ pub use crate::util::words::pluralize;
 // For the command line, `check-raft` and the grader.
 #[cfg(feature = "catalog")]
 pub use crate::catalog::list_parameter::ListParameter;
+pub use crate::check::fix::effort::FixEffort;
 pub use crate::counterexample::error::{what_has_changed, what_is_wrong, what_is_wrong_in};
 pub use crate::counterexample::files::{
     fitting_name, read, try_to_write, write_atomically, write_to_first_free, write_whole,

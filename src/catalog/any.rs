@@ -7,14 +7,14 @@ use crate::catalog::{
     BugInfo, Engine, Equivalent, ListParameter, Model, Parameter, RequestError, ScenarioInfo,
     ScenarioRequest, find, operations, quoted,
 };
+use crate::check::fix::FixEffort;
 use crate::counterexample::{FileError, Header, parse};
 use crate::explain::{RenderedTrace, Timeline, render};
 use crate::explore::{ExploreOptions, Limits};
 use crate::observer::{NoObserver, Observer};
 use crate::play::Highlights;
 use crate::report::{
-    Assumption, ExploreReport, Facts, Recheck, ReplayReport, ShrinkReport, SimulateReport,
-    SystemReport,
+    Assumption, ExploreReport, Facts, ReplayReport, ShrinkReport, SimulateReport, SystemReport,
 };
 use crate::scenario::verdict::Omission;
 use crate::shrink::Effort;
@@ -247,7 +247,11 @@ pub trait AnyModel: Send + Sync {
         file_name: &str,
         without_bug: bool,
     ) -> Result<ReplayReport, Error> {
-        self.itself().recheck(text, file_name, without_bug, &Recheck::QUICK, &mut NoObserver)
+        let effort = &FixEffort::QUICK;
+        Ok(self
+            .itself()
+            .recheck_in_detail(text, file_name, without_bug, effort, &mut NoObserver)?
+            .0)
     }
 
     /// Shrinks a saved counterexample.

@@ -5,12 +5,14 @@ use std::any::type_name;
 use crate::catalog::operations::{rebuild, restore};
 use crate::catalog::{AnyModel, Engine, Error, Request};
 use crate::check::CheckRequest;
-use crate::check::fix::{FixRequest, Judgement, KeptFile, Observers};
+use crate::check::fix::{
+    FixEffort, FixRequest, FixSettings, Inquiry, Judgement, KeptFile, Observers,
+};
 use crate::counterexample::Counterexample;
 use crate::explain::label::{describe_refusal, describe_step};
 use crate::observer::{NoObserver, Observer, StopRecorder};
 use crate::protocol::Saved;
-use crate::report::{Recheck, ReplayDetails, ReplayOutcome, ReplayReport};
+use crate::report::{ReplayDetails, ReplayOutcome, ReplayReport};
 use crate::scenario::Scenario;
 use crate::scenario::verdict::Omission;
 use crate::shrink::FixStatus;
@@ -22,29 +24,26 @@ use crate::system::untyped::AnyScenario;
 const LISTED_RUNS: u64 = 1_000;
 
 impl dyn AnyModel + '_ {
-    /// Like [`AnyModel::replay`], which uses [`Recheck::QUICK`], but with a chosen effort.
-    ///
-    /// # Errors
-    /// The file is not a valid counterexample of this model.
-    pub fn recheck(
-        &self,
-        text: &str,
-        file_name: &str,
-        without_bug: bool,
-        effort: &Recheck,
-        observer: &mut dyn Observer,
-    ) -> Result<ReplayReport, Error> {
-        Ok(self.recheck_in_detail(text, file_name, without_bug, effort, observer)?.0)
-    }
-
-    /// Like `recheck`, with what the command line prints beside the report.
+    /// Like `recheck`, with the flags of `replay`, and with what that prints beside the report.
     #[doc(hidden)]
     pub fn recheck_in_detail(
         &self,
         text: &str,
         file_name: &str,
         without_bug: bool,
-        effort: &Recheck,
+        effort: &FixEffort,
+        observer: &mut dyn Observer,
+    ) -> Result<(ReplayReport, ReplayDetails), Error> {
+        let settings = FixSettings { effort: *effort, ..FixSettings::default() };
+        self.judge_file(text, file_name, without_bug, settings, observer)
+    }
+
+    pub(crate) fn judge_file(
+        &self,
+        text: &str,
+        file_name: &str,
+        without_bug: bool,
+        mut settings: FixSettings,
         observer: &mut dyn Observer,
     ) -> Result<(ReplayReport, ReplayDetails), Error> {
         let (file, restored) = restore(self, text, file_name)?;
@@ -63,31 +62,30 @@ impl dyn AnyModel + '_ {
 
         // As in `splitbrain check`, the model's table says which engines suit the scenario.
         let entries = || self.scenarios().iter().filter(|info| info.name == declared.name);
-        let mut request = CheckRequest::default();
+        let FixSettings { request, effort, .. } = &mut settings;
         if entries().all(|info| info.engine == Engine::Simulate) {
             request.engine = Some(Engine::Simulate);
-            request.runs = effort.own_runs().or(Some(LISTED_RUNS));
+            request.runs = effort.own_runs().or(request.runs).or(Some(LISTED_RUNS));
         } else if entries().all(|info| info.engine != Engine::Simulate) {
             request.simulates = false;
             // The generated requests are those of the model's other scenarios.
             declared.keep_only_progress_goal();
         }
 
-        let fix = FixRequest::new(&declared, timer_type);
-        let fix = FixRequest { request, recheck: *effort, claims_repair, ..fix };
+        let fix = FixRequest { claims_repair, ..FixRequest::new(&declared, timer_type, &settings) };
         Ok(ReplayReport::new(&kept, &fix, observer))
     }
 }
 
 impl ReplayReport {
     /// Replays a file in a scenario. If that violates nothing, looks for the violation again with
-    /// [`Recheck::QUICK`].
+    /// a fiftieth of the default budget.
     pub fn of<P: Saved>(file: &Counterexample<P>, scenario: &Scenario<P>) -> ReplayReport {
         let (declared, timer_type) = (&*scenario.erased(), type_name::<P::Timer>());
+        let settings = FixSettings { effort: FixEffort::QUICK, ..FixSettings::default() };
         let fix = FixRequest {
-            recheck: Recheck::QUICK,
             claims_repair: file.protocol != scenario.protocol,
-            ..FixRequest::new(declared, timer_type)
+            ..FixRequest::new(declared, timer_type, &settings)
         };
         let kept = KeptFile { file: file.untyped(), restored: declared.clone() };
         ReplayReport::new(&kept, &fix, &mut NoObserver).0
@@ -99,27 +97,19 @@ impl ReplayReport {
         observer: &mut dyn Observer,
     ) -> (ReplayReport, ReplayDetails) {
         let mut observer = StopRecorder::new(observer);
-        let mut judgement = fix.check(std::slice::from_ref(kept), &mut observer).remove(0);
+        let mut inquiry = fix.check(std::slice::from_ref(kept), &mut observer).remove(0);
         // The caller has chosen the limits, so they count even if they end only added work.
-        if let Some(FixStatus::Fixed { .. } | FixStatus::FixedAsDrawn { .. }) = judgement.status
+        if let Some(FixStatus::Fixed { .. } | FixStatus::FixedAsDrawn { .. }) =
+            inquiry.judgement.status()
             && let limit = observer.reached_limit().map(|(_, reason)| reason)
             && let Some(reason) = limit.or_else(|| observer.stop_reason())
         {
-            judgement.omit(Omission::Stopped(reason));
+            inquiry.omit(Omission::Stopped(reason));
         }
 
         let KeptFile { file, restored: scenario } = kept;
-        let Judgement {
-            replay,
-            status,
-            evidence,
-            counterexample,
-            advice,
-            mut notes,
-            remarks,
-            is_still_undecided,
-            ..
-        } = judgement;
+        let result = inquiry.verdict_in(fix.declared);
+        let Inquiry { replay, judgement, mut notes, remarks, .. } = inquiry;
         for remark in remarks {
             if !notes.contains(&remark) {
                 notes.push(remark);
@@ -158,11 +148,14 @@ impl ReplayReport {
             steps: file.steps_taken(),
             of_run: file.run.is_some(),
             outcome,
-            standing: status,
-            result: evidence.verdict_in(fix.declared),
+            standing: judgement.status(),
+            result,
         };
-        let shown = counterexample.filter(|found| !found.scenario.runtime_kind().is_programs());
+        let shown =
+            judgement.counterexample().filter(|found| !found.scenario.runtime_kind().is_programs());
         let diagram = shown.map(|found| found.file.diagram(&found.scenario));
+        let advice = judgement.advice().cloned();
+        let is_still_undecided = matches!(judgement, Judgement::StillUndecided(_));
         (report, ReplayDetails { diagram, advice, notes, has_panicked, is_still_undecided })
     }
 }

@@ -9,6 +9,11 @@ use crate::protocol::runtime::RuntimeKind;
 use crate::simulate::Sampler;
 use crate::system::untyped::AnyScenario;
 
+/// Returns the number of states up to which the search for the proof of a fix continues by default.
+pub(super) fn default_proof_states(scenario: &AnyScenario) -> usize {
+    scenario.profile().search_states.unwrap_or(1_000_000)
+}
+
 /// The costs of one scenario. Those of adapters are known only once their handlers have run.
 #[derive(Clone, Copy)]
 pub(super) struct Costs {

@@ -5,7 +5,7 @@ use super::{Counterexample, FoundBy};
 use crate::protocol::{Act, Protocol, Span};
 use crate::scenario::Faults;
 use crate::shrink::faults::ExtraFaults;
-use crate::simulate::Plan;
+use crate::simulate::{Fault, Plan};
 use crate::system::replay::down_after;
 use crate::system::untyped::{AnyAct, AnyScenario};
 
@@ -19,10 +19,13 @@ impl Counterexample {
         self.failure(declared).with_missing_faults(&own).or(lifts_assumption.then_some(own))
     }
 
-    /// Returns the scenario with one of each kind of fault that the steps have, and that neither its
+    /// Returns the scenario with one of each kind of fault that the run has, and that neither its
     /// search nor its simulation has. Returns `None` if there is no such kind.
     #[inline]
     pub(crate) fn with_missing_kinds(&self, scenario: &AnyScenario) -> Option<AnyScenario> {
+        if let Some(run) = &self.run {
+            return with_kinds_of(&run.plan, scenario);
+        }
         let simulated =
             ExtraFaults::default().with_simulated(scenario, &Plan::fault_free(Span::ZERO));
         simulated.first_forbidden(scenario, &self.steps)?;
@@ -96,4 +99,30 @@ impl Counterexample {
                 && !down_after(&self.steps[..index]).contains(&step.node)
         })
     }
+}
+
+/// Like [`Counterexample::with_missing_kinds`], for the plan of a stall. A scenario that lists its kinds of
+/// fault has refused a plan with others.
+fn with_kinds_of(plan: &Plan, scenario: &AnyScenario) -> Option<AnyScenario> {
+    if scenario.has_explicit_kinds() || scenario.runtime_kind().is_programs() {
+        return None;
+    }
+    let mut wider = scenario.clone();
+    let add = |budget: &mut u16, is_needed: bool| *budget = (*budget).max(is_needed.into());
+
+    let is_split =
+        plan.faults.iter().any(|timed| timed.fault.is_partition() && !timed.is_permanent());
+    let loses = plan.has_random_loss() || is_split || plan.rules.loses_when_down;
+    add(&mut wider.faults.drops, loses && !scenario.allows_loss() && !scenario.has_connections());
+    add(
+        &mut wider.faults.duplicates,
+        plan.has_duplication() && !scenario.simulated_faults().duplication,
+    );
+    for timed in plan.faults.iter().filter(|timed| timed.fault.is_crash()) {
+        let is_named = timed.fault.nodes().iter().all(|node| scenario.named_down().contains(*node));
+        add(&mut wider.faults.crashes, !is_named);
+        add(&mut wider.faults.restarts, !timed.is_permanent());
+        add(&mut wider.faults.wipes, matches!(timed.fault, Fault::Wipe(_)));
+    }
+    (wider.faults != scenario.faults).then_some(wider)
 }

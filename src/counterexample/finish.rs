@@ -5,7 +5,7 @@
 use crate::counterexample::confirm::{
     Refusal, confirm, later_faults, needs_drift, needs_implicit_loss,
 };
-use crate::counterexample::{Counterexample, FoundBy};
+use crate::counterexample::{Counterexample, FoundBy, requests};
 use crate::observer::{GRACE, Observer};
 use crate::protocol::{Act, NodeId};
 use crate::scenario::audit::KnownViolation;
@@ -274,8 +274,18 @@ fn record(
     let mut file = Counterexample::new(scenario, steps, facts.needing(needs), found_by, minimality);
     let Given { budget, runs, simulation, effort_to_find, .. } = given;
     file.recorded.check = FindingCheck { budget, runs, simulation, effort_to_find, ..file.check() };
-    let digest = observer.interrupt(GRACE).run(|| super::rules::digest(scenario, &file.steps));
-    file.recorded.check.states = digest.unwrap_or_default();
     file.recorded.input_seeds = input_seeds;
-    Counterexample { run, ..file }
+
+    // A limit leaves a file that a replay completes, as it does an older one.
+    let Some(run) = run else {
+        let complete = observer.interrupt(GRACE).run(|| file.clone().with_continuation(scenario));
+        return complete.unwrap_or(file);
+    };
+    let sent =
+        observer.interrupt(GRACE).run(|| requests::of_stall(&run, scenario, &file.invariant));
+    Counterexample {
+        run: Some(run.stating_rules_of(scenario)),
+        requests: sent.ok().flatten(),
+        ..file
+    }
 }

@@ -8,7 +8,8 @@ use serde_json::value::RawValue;
 
 use crate::counterexample::error::{other_version, what_is_wrong_in};
 use crate::counterexample::{
-    Counterexample, FORMAT, FileError, FoundBy, Recorded, VERSION, ViolationKind, what_has_changed,
+    Continuation, Counterexample, FORMAT, FileError, FoundBy, Recorded, SavedRequest, VERSION,
+    ViolationKind, what_has_changed,
 };
 use crate::protocol::{Links, Protocol, Saved, Step};
 use crate::scenario::connections::advice_on_other_links;
@@ -84,10 +85,11 @@ fn merge_conflict(text: &str) -> Option<usize> {
     text.lines().position(|line| line.starts_with("<<<<<<<")).map(|index| index + 1)
 }
 
-/// The fields of a file. `C` is the protocol's configuration, and `S` a step.
+/// The fields of a file. `C` is the protocol's configuration, `S` a step, and `I` an input.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Fields<C, S> {
+#[serde(bound = "C: Deserialize<'de>, S: Deserialize<'de>, I: Deserialize<'de>")]
+struct Fields<C, S, I> {
     format: String,
     version: u32,
     model: String,
@@ -117,10 +119,14 @@ struct Fields<C, S> {
     minimality: Minimality,
     #[serde(default)]
     run: Option<Rerun>,
+    #[serde(default)]
+    requests: Option<Vec<SavedRequest<I>>>,
     steps: Vec<S>,
+    #[serde(default)]
+    continuation: Option<Continuation<S>>,
 }
 
-impl<C, P: Protocol> Fields<C, Step<P>> {
+impl<C, P: Protocol> Fields<C, Step<P>, P::Input> {
     /// Returns the counterexample in today's format.
     ///
     /// # Errors
@@ -135,7 +141,10 @@ impl<C, P: Protocol> Fields<C, Step<P>> {
         };
 
         match self.version {
-            1 if recorded != Recorded::default() => {
+            1 if recorded != Recorded::default()
+                || self.requests.is_some()
+                || self.continuation.is_some() =>
+            {
                 return Err("it has fields of version 2, but its `version` is 1".to_string());
             }
             1 => {
@@ -179,14 +188,16 @@ impl<C, P: Protocol> Fields<C, Step<P>> {
             found_by: self.found_by,
             minimality: self.minimality,
             run,
+            requests: self.requests,
             steps: self.steps,
+            continuation: self.continuation,
         })
     }
 }
 
 impl<'de, P: Saved> Deserialize<'de> for Counterexample<P> {
     fn deserialize<D: serde::Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        let fields = Fields::<P, Step<P>>::deserialize(from)?;
+        let fields = Fields::<P, Step<P>, P::Input>::deserialize(from)?;
         let protocol = fields.protocol.clone();
         fields.into_counterexample(protocol).map_err(serde::de::Error::custom)
     }
@@ -226,7 +237,7 @@ pub(crate) fn parse_for(
     current: Option<&AnyProtocol>,
 ) -> Result<Counterexample, FileError> {
     Header::parse(text, file_name)?;
-    let mut fields: Fields<Box<RawValue>, AnyStep> = parse_at(text, file_name)?;
+    let mut fields: Fields<Box<RawValue>, AnyStep, Value> = parse_at(text, file_name)?;
     let to_error =
         |path: &[&str], error: &serde_json::Error| malformed(text, file_name, path, error);
     let saved = fields.protocol.get();
@@ -247,6 +258,21 @@ pub(crate) fn parse_for(
         });
         *value = parsed?;
     }
+    for (index, request) in fields.requests.iter_mut().flatten().enumerate() {
+        let SavedValue(json) = request.input.as_typed();
+        let parsed = codec.read(ValueRole::Input, json);
+        request.input =
+            parsed.map_err(|error| to_error(&["requests", &index.to_string(), "input"], &error))?;
+    }
+    // An edit of the model may have removed a value that only this run has. A search then replaces it.
+    let read = |(_, role, value): (_, _, &mut Value)| {
+        let SavedValue(json) = value.as_typed();
+        codec.read(role, json).map(|parsed| *value = parsed).is_ok()
+    };
+    fields
+        .continuation
+        .take_if(|run| !run.steps.iter_mut().filter_map(|it| payload(&mut it.act)).all(read));
+
     if fields.run.is_some() && !fields.steps.is_empty() {
         let why = "it has both `run` and `steps`; leave `steps` empty, or remove `run`";
         return Err(FileError::Unknown { place: file_name.to_string(), why: why.to_string() });
@@ -345,10 +371,14 @@ impl Counterexample {
             if let Some((_, role, value)) = payload(&mut step.act) {
                 *value = Value::of(SavedValue(codec.save(role, value).map_err(to_error)?));
             }
-            Ok(format!("\n    {}", json(&step)))
+            Ok(json(&step))
         };
-        let steps = self.steps.iter().cloned().map(serialize);
-        let steps = steps.collect::<Result<Vec<String>, FileError>>()?;
+        let steps = |steps: &[AnyStep], depth| list(steps.iter().cloned().map(serialize), depth);
+        let request = |request: &SavedRequest<Value>| {
+            let input = codec.save(ValueRole::Input, &request.input).map_err(to_error)?;
+            Ok(json(&SavedRequest { input: Value::of(SavedValue(input)), ..request.clone() }))
+        };
+
         let mut fields = vec![
             ("format", json(&self.format)),
             ("version", json(&self.version)),
@@ -374,11 +404,36 @@ impl Counterexample {
         let pretty = |run| serde_json::to_string_pretty(run).expect("a plan is JSON");
         let run = self.run.as_ref().map(|run| ("run", pretty(run).replace('\n', "\n  ")));
         fields.extend(run);
-        fields.push(("steps", format!("[{}\n  ]", steps.join(","))));
+        if let Some(requests) = &self.requests {
+            fields.push(("requests", list(requests.iter().map(request), 1)?));
+        }
+        fields.push(("steps", steps(&self.steps, 1)?));
+        if let Some(run) = &self.continuation {
+            let mut text = String::from("{");
+            let others =
+                serde_json::to_value(run.with_steps::<()>(Vec::new())).expect("it is JSON");
+            for (name, value) in
+                others.as_object().into_iter().flatten().filter(|it| it.0 != "steps")
+            {
+                text += &format!("\n    \"{name}\": {value},");
+            }
+            text += &format!("\n    \"steps\": {}\n  }}", steps(&run.steps, 2)?);
+            fields.push(("continuation", text));
+        }
         let lines: Vec<String> =
             fields.iter().map(|(name, value)| format!("  \"{name}\": {value}")).collect();
         Ok(format!("{{\n{}\n}}\n", lines.join(",\n")))
     }
+}
+
+/// Returns a JSON array with one item on each line, as the value of a field at this `depth`.
+fn list(
+    items: impl Iterator<Item = Result<String, FileError>>,
+    depth: usize,
+) -> Result<String, FileError> {
+    let indent = "  ".repeat(depth);
+    let lines = items.map(|item| Ok(format!("\n{indent}  {}", item?)));
+    Ok(format!("[{}\n{indent}]", lines.collect::<Result<Vec<String>, FileError>>()?.join(",")))
 }
 
 /// Serializes `by` without loss of precision. Reports use plain JSON numbers here instead.

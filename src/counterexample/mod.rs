@@ -2,10 +2,11 @@
 //! replay.
 
 // `findings` passes the failures of the engines to `finish`, which calls `confirm` and the shrinker.
-// `undecided` does the same for a run that is no failure. The other files read, write and replay the
-// result.
+// `undecided` does the same for a run that is no failure. `continuation` adds the run after faults stop,
+// and `requests` those of a stall. The other files read, write and replay the result.
 
 pub(crate) mod confirm;
+mod continuation;
 pub(crate) mod error;
 mod faults;
 pub(crate) mod files;
@@ -16,7 +17,7 @@ mod hints;
 pub(crate) mod listing;
 mod recorded;
 mod replay;
-mod rules;
+mod requests;
 pub(crate) mod undecided;
 mod validate;
 
@@ -32,10 +33,11 @@ use crate::scenario::{Scenario, Violation};
 use crate::shrink::Minimality;
 use crate::simulate::{Rerun, RunId};
 use crate::system::starts::initial_step_count;
-use crate::system::untyped::{AnyProtocol, TypedCodec, typed_steps, untyped_steps};
+use crate::system::untyped::{AnyProtocol, ConvertSteps, TypedCodec, typed_steps, untyped_steps};
 use crate::util::exact;
 use crate::util::input::FileKind;
 
+pub use crate::recovery::stored::Continuation;
 pub use crate::scenario::failure::ViolationKind;
 pub use error::FileError;
 pub(crate) use error::what_has_changed;
@@ -43,6 +45,7 @@ pub(crate) use files::{read, write_to_first_free, write_whole};
 pub use format::Header;
 pub(crate) use format::{parse, parse_for};
 pub use recorded::Recorded;
+pub use requests::SavedRequest;
 
 /// The value of the `format` field in every counterexample.
 pub const FORMAT: &str = "splitbrain-counterexample";
@@ -91,8 +94,15 @@ pub struct Counterexample<P: Protocol = AnyProtocol> {
     /// failure is replayed by repeating the run.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub run: Option<Rerun>,
+    /// The requests of that run. A file of 0.2.0 has none, and neither has one of programs.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub requests: Option<Vec<SavedRequest<P::Input>>>,
     /// The steps. Empty if `run` is set.
     pub steps: Vec<Step<P>>,
+    /// For `recovers`, `responds` and `stabilizes`, the run after those steps. If it is missing or no
+    /// longer applies, a replay searches for one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub continuation: Option<Continuation<Step<P>>>,
 }
 
 /// Which engine found a counterexample.
@@ -136,8 +146,6 @@ impl<P: Protocol> Counterexample<P> {
         minimality: Minimality,
     ) -> Counterexample<P> {
         let saved = scenario.protocol.runtime().for_saving();
-        let mut recorded = Recorded::of(&violation);
-        recorded.check.rules = rules::count(scenario);
         Counterexample {
             format: FORMAT.to_string(),
             version: VERSION,
@@ -148,13 +156,15 @@ impl<P: Protocol> Counterexample<P> {
             nodes: scenario.nodes,
             links: scenario.links,
             protocol: saved.unwrap_or_else(|| scenario.protocol.clone()),
-            recorded,
+            recorded: Recorded::of(&violation),
             invariant: violation.invariant,
             reason: violation.reason,
             found_by,
             minimality,
             run: None,
+            requests: None,
             steps,
+            continuation: None,
         }
     }
 
@@ -289,18 +299,13 @@ impl<P: Saved> Counterexample<P> {
 impl Counterexample {
     pub(crate) fn typed<P: Protocol>(self) -> Counterexample<P> {
         let protocol = Embeds::<P>::inner(&self.protocol).clone();
-        let steps = typed_steps(&self.steps);
-        with_protocol(self, protocol, steps)
+        with_protocol(self, protocol, typed_steps)
     }
 }
 
 impl<P: Saved> Counterexample<P> {
     pub(crate) fn untyped(&self) -> Counterexample {
-        with_protocol(
-            self.clone(),
-            AnyProtocol::standalone(self.protocol.clone()),
-            untyped_steps(&self.steps),
-        )
+        with_protocol(self.clone(), AnyProtocol::standalone(self.protocol.clone()), untyped_steps)
     }
 }
 
@@ -308,8 +313,9 @@ impl<P: Saved> Counterexample<P> {
 fn with_protocol<P: Protocol, Q: Protocol>(
     file: Counterexample<P>,
     protocol: Q,
-    steps: Vec<Step<Q>>,
+    convert: ConvertSteps<P, Q>,
 ) -> Counterexample<Q> {
+    let request = |request| requests::convert_request(request, convert);
     Counterexample {
         format: file.format,
         version: file.version,
@@ -326,6 +332,8 @@ fn with_protocol<P: Protocol, Q: Protocol>(
         found_by: file.found_by,
         minimality: file.minimality,
         run: file.run,
-        steps,
+        requests: file.requests.map(|all| all.into_iter().map(request).collect()),
+        steps: convert(&file.steps),
+        continuation: file.continuation.map(|run| run.with_steps(convert(&run.steps))),
     }
 }

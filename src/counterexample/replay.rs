@@ -1,22 +1,23 @@
 //! Replays and renders a counterexample in its scenario.
 
-use std::any::{Any, type_name};
 use std::borrow::Cow;
 
 use super::{Counterexample, Recorded};
 #[cfg(feature = "programs")]
 use crate::explain::Timeline;
+use crate::explain::described::Wording;
 use crate::explain::liveness::Unrecovered;
+use crate::explain::renderer::render;
 use crate::explain::{
-    CompactDiagram, Highlights, RenderedTrace, abbreviate, render, render_run, run_to_itf,
-    run_to_svg, to_itf, trace_to_svg, unrecovered_to_itf,
+    CompactDiagram, Highlights, RenderedTrace, render_run, run_to_itf, run_to_svg, to_itf,
+    trace_to_svg, unrecovered_to_itf,
 };
 use crate::protocol::{Act, Links, NodeId, Protocol, Step};
 use crate::scenario::failure::needs::SimulationSetting;
 use crate::scenario::{DETERMINISTIC, Invariant, InvariantKind, Scenario, Violation};
 use crate::simulate::Rerun;
 use crate::system::Replay;
-use crate::system::replay::{ReplayDivergence, replay_all, replayed};
+use crate::system::replay::{ReplayDivergence, replay_all};
 use crate::system::untyped::{AnyProtocol, AnyScenario, untyped_steps};
 
 impl<P: Protocol> Counterexample<P> {
@@ -39,7 +40,7 @@ impl<P: Protocol> Counterexample<P> {
     }
 
     /// Returns the scenario that judges the steps.
-    fn judging<'s>(&self, scenario: &'s Scenario<P>) -> Cow<'s, Scenario<P>> {
+    pub(super) fn judging<'s>(&self, scenario: &'s Scenario<P>) -> Cow<'s, Scenario<P>> {
         let scenario = self.with_recorded_faults(scenario);
         if self.breaks_nothing() { Cow::Owned(scenario.without_convergence()) } else { scenario }
     }
@@ -68,7 +69,8 @@ impl<P: Protocol> Counterexample<P> {
         if self.shows_no_failure(scenario) {
             return Replay::RanToEnd;
         }
-        replayed(scenario, &untyped_steps(&self.steps), self.target())
+        self.last_state(scenario)
+            .map_or_else(|replay| replay, |state| self.judge_end(scenario, &state))
     }
 
     /// A stalled run has no steps, so its inputs are only the same while their strategy is.
@@ -107,7 +109,7 @@ impl<P: Protocol> Counterexample<P> {
     }
 
     /// Returns the invariant to check, or `None` to check all.
-    fn target(&self) -> Option<&str> {
+    pub(super) fn target(&self) -> Option<&str> {
         (!self.breaks_nothing()).then_some(&self.invariant)
     }
 
@@ -120,14 +122,18 @@ impl<P: Protocol> Counterexample<P> {
         }
         let steps = untyped_steps(&self.steps);
         let state = replay_all(&system, &steps).ok()?;
-        Unrecovered::after(&system, &steps, &state, self.target())
+        match self.stored_failure(&scenario) {
+            Some(run) => Unrecovered::of_run(&system, &steps, &state, &self.invariant, run),
+            None => Unrecovered::after(&system, &steps, &state, self.target()),
+        }
     }
 
     /// Returns whether a violation after `steps` steps matches the recorded length and reason. A stalled
-    /// run may have any length.
+    /// run may have any length. If the file has a [`Continuation`](super::Continuation), that must have
+    /// shown the violation.
     pub fn is_as_recorded(&self, steps: usize, violation: &Violation) -> bool {
         // The steps of a stall depend on the simulator's clients, which differ between releases.
-        if steps != self.length() && self.run.is_none() {
+        if steps != self.length() && self.run.is_none() || violation.outdated_run().is_some() {
             return false;
         }
 
@@ -135,11 +141,11 @@ impl<P: Protocol> Counterexample<P> {
         // The reason of an old file may only look as if it had facts.
         let is_literal =
             violation.reads_as(&self.reason) && recorded.signature() == violation.signature();
-        let is_bundled = self.is_of_bundled_model();
         self.has_same_words(violation)
-            || self.recorded.former_wording.is_some_and(|it| {
-                is_literal || it.may_become((&recorded, violation), is_bundled, abbreviate)
-            })
+            || self
+                .recorded
+                .former_wording
+                .is_some_and(|it| is_literal || it.may_become(&recorded, violation))
     }
 
     /// Returns whether this release would record `found` as the file has it.
@@ -153,25 +159,17 @@ impl<P: Protocol> Counterexample<P> {
             || cause(&recorded) == cause(found) && found.reads_as(&recorded.reason)
     }
 
-    /// Returns whether one of splitbrain's own crates has the protocol, and a catalog the scenario.
-    /// The name of a model would not do, because a user's may be the same.
-    fn is_of_bundled_model(&self) -> bool {
-        let erased = (&self.protocol as &dyn Any).downcast_ref::<AnyProtocol>();
-        let protocol = erased.map_or(type_name::<P>(), AnyProtocol::type_name);
-        // The protocols of services and programs wrap the user's code.
-        let is_runtime = !self.protocol.runtime().kind().is_model();
-        protocol.starts_with("splitbrain_") && !is_runtime && self.model != self.scenario
-    }
-
     /// Renders the trace. For a run, only the end is shown in full.
     pub fn render(&self, scenario: &Scenario<P>) -> RenderedTrace {
         if let Some(undecided) = self.undecided_trace(scenario) {
             return undecided.render(&scenario.erased());
         }
-        match &self.run {
-            Some(run) => render_run(scenario, run, &self.invariant),
-            None => render(&self.judging(scenario), &self.steps, self.target()),
+        if let Some(run) = &self.run {
+            return render_run(scenario, run, &self.invariant);
         }
+        let (scenario, steps) = (self.judging(scenario), untyped_steps(&self.steps));
+        let stored = self.stored_failure(&scenario);
+        render(&scenario.erased(), &steps, self.target(), stored, Wording::Debug)
     }
 
     /// Returns the compact diagram of the trace, or of the end of a run.
@@ -183,7 +181,8 @@ impl<P: Protocol> Counterexample<P> {
             return CompactDiagram::of_run(&scenario.erased(), run, &self.invariant);
         }
         let scenario = self.judging(scenario);
-        CompactDiagram::new(&scenario.erased(), &untyped_steps(&self.steps), self.target())
+        let stored = self.stored_failure(&scenario);
+        CompactDiagram::new(&scenario.erased(), &untyped_steps(&self.steps), self.target(), stored)
     }
 
     /// Returns the space-time diagram as a self-contained SVG document. It shows nodes and messages
@@ -196,7 +195,8 @@ impl<P: Protocol> Counterexample<P> {
             return run_to_svg(&scenario.erased(), run, &self.invariant, highlights);
         }
         let scenario = self.judging(scenario);
-        trace_to_svg(&scenario.erased(), &untyped_steps(&self.steps), self.target(), highlights)
+        let (steps, stored) = (untyped_steps(&self.steps), self.stored_failure(&scenario));
+        trace_to_svg(&scenario.erased(), &steps, self.target(), stored, highlights)
     }
 
     /// Returns the faults, events, messages and log lines of a counterexample of real programs.
@@ -214,6 +214,9 @@ impl<P: Protocol> Counterexample<P> {
     /// Returns its states as [`to_itf`] writes them; of a run, only the last ones. If the system
     /// loops instead of recovering, `loop` is the index of the first state of the loop.
     pub fn to_itf(&self, scenario: &Scenario<P>) -> String {
+        if let Some(undecided) = self.undecided_trace(scenario) {
+            return to_itf(&self.judging(scenario).erased(), &undecided.all_steps());
+        }
         match &self.run {
             Some(run) => run_to_itf(scenario, run, &self.invariant),
             None => match self.unrecovered(scenario) {
@@ -237,25 +240,25 @@ impl Counterexample {
     #[inline]
     pub(crate) fn with_failure(&self, failure: &Violation) -> Counterexample {
         let (invariant, reason) = (failure.invariant.clone(), failure.reason.clone());
-        Counterexample { invariant, reason, recorded: Recorded::of(failure), ..self.clone() }
+        let recorded = Recorded::of(failure);
+        Counterexample { invariant, reason, recorded, continuation: None, ..self.clone() }
     }
 
     /// Returns a copy with today's account of the same failure.
     #[inline]
     pub(crate) fn reworded(&self, failure: &Violation, scenario: &AnyScenario) -> Counterexample {
         let mut file = self.with_failure(&failure.clone().needing(self.needs()));
-        file.recorded.check = self.without_former_wording(scenario).check();
+        file.recorded.check = self.check();
         file.recorded.input_seeds.clone_from(&self.recorded.input_seeds);
-        file
+        file.continuation.clone_from(&self.continuation);
+        file.with_continuation(scenario)
     }
 
-    /// Returns a file that reproduces in `scenario` as this release would have saved it.
+    /// Returns a file that reproduces as this release would have saved it.
     #[inline]
-    pub(crate) fn without_former_wording(&self, scenario: &AnyScenario) -> Counterexample {
+    pub(crate) fn without_former_wording(&self) -> Counterexample {
         let mut file = self.clone();
-        if file.recorded.former_wording.take().is_some() {
-            file.recorded.check.rules = super::rules::count(scenario);
-        }
+        file.recorded.former_wording = None;
         file
     }
 

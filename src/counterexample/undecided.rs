@@ -1,10 +1,7 @@
 //! The files of runs that have left a liveness property undecided.
-//!
-//! Like that of a violation of `recovers`, such a file has the steps until faults stop. A replay
-//! finds the run after them again.
 
 use crate::counterexample::finish::Given;
-use crate::counterexample::{Counterexample, FoundBy};
+use crate::counterexample::{Continuation, Counterexample, FoundBy};
 use crate::observer::{GRACE, Observer};
 use crate::protocol::Protocol;
 use crate::recovery::UndecidedTrace;
@@ -30,16 +27,54 @@ impl<P: Protocol> Counterexample<P> {
             return None;
         }
         let scenario = self.with_recorded_faults(scenario);
-        UndecidedTrace::after(&scenario.erased(), &untyped_steps(&self.steps), &self.invariant)
+        let (scenario, steps) = (&scenario.erased(), untyped_steps(&self.steps));
+        self.stored_undecided(scenario)
+            .or_else(|| UndecidedTrace::after(scenario, &steps, &self.invariant))
     }
 
-    /// Returns whether this is the file of an undecided run whose steps happen, and after which no
-    /// sampled schedule fails. A search for a failure would only end at its limit on states.
+    /// Returns the stored run of such a file, if the check would still give up on it.
+    fn stored_undecided(&self, judging: &AnyScenario) -> Option<UndecidedTrace> {
+        let (stored, state) = (self.untyped_continuation()?, self.last_state(judging).ok()?);
+        Some(UndecidedTrace {
+            invariant: judging.find_invariant(&self.invariant)?.name,
+            steps: untyped_steps(&self.steps),
+            continuation: stored.unfinished_run(judging, &state, &self.violation())?,
+            simulated: None,
+            file: None,
+        })
+    }
+
+    /// Returns whether this is the file of an undecided run whose steps happen, and after which the
+    /// stored run does, or no sampled schedule fails. A search for a failure would only end at its limit on states.
     pub(super) fn shows_no_failure(&self, scenario: &AnyScenario) -> bool {
         self.is_undecided()
-            && replay_all(scenario, &untyped_steps(&self.steps)).is_ok_and(|state| {
-                !matches!(state.sample_any_failure(scenario, Some(&self.invariant)), Ok(Some(_)))
-            })
+            && (self.stored_undecided(scenario).is_some()
+                || replay_all(scenario, &untyped_steps(&self.steps)).is_ok_and(|state| {
+                    !matches!(
+                        state.sample_any_failure(scenario, Some(&self.invariant)),
+                        Ok(Some(_))
+                    )
+                }))
+    }
+}
+
+impl Counterexample {
+    /// Returns the file of an undecided run with that run, if it is still undecided.
+    #[inline]
+    pub(super) fn with_undecided_run(self, scenario: &AnyScenario) -> Counterexample {
+        match self.undecided_trace(scenario) {
+            Some(trace) => self.storing(&trace, scenario),
+            None => self,
+        }
+    }
+
+    #[inline]
+    fn storing(self, trace: &UndecidedTrace, scenario: &AnyScenario) -> Counterexample {
+        let judging = &*self.judging(scenario);
+        let store = |state| {
+            Continuation::of_undecided(&trace.continuation, judging, &state, &self.violation())
+        };
+        Counterexample { continuation: self.last_state(judging).ok().and_then(store), ..self }
     }
 }
 
@@ -96,6 +131,8 @@ fn finish(
     let (steps, facts) = (trace.steps.clone(), trace.facts(scenario));
     let mut file = Counterexample::new(scenario, steps, facts, found_by, minimality);
     file.recorded.check = FindingCheck { budget, runs, simulation, effort_to_find, ..file.check() };
+    let complete = observer.interrupt(GRACE).run(|| file.clone().storing(&trace, scenario));
+    let file = complete.unwrap_or(file);
     Some(UndecidedTrace { simulated: found.simulated, file: file.text().ok(), ..trace })
 }
 

@@ -10,8 +10,8 @@ use crate::system::untyped::{AnyInvariant, AnyScenario, AnyStep};
 use crate::system::{LivenessViolation, SearchState};
 use crate::util::lists::SharedSort;
 
-/// A trace and its continuation after faults stop. Diagrams and the `play` page show both; a saved
-/// file holds only the trace. The trace of a lasso includes its loop, and has no continuation.
+/// A trace and its continuation after faults stop. Diagrams and the `play` page show both.
+/// The trace of a lasso includes its loop, and has no continuation.
 #[derive(Clone)]
 pub(crate) struct Unrecovered {
     /// The steps of the trace, followed by the continuation.
@@ -42,8 +42,19 @@ impl Unrecovered {
         if let Some(found) = LivenessViolation::find(scenario, trace, invariant) {
             return Some(Unrecovered::of_lasso(trace, found.prefix?, found.violation));
         }
-        let (violation, run) = state.recovery_violation(scenario, invariant)?;
-        let invariant = scenario.find_invariant(&violation.invariant)?;
+        let (_, run) = state.recovery_violation(scenario, invariant)?;
+        Unrecovered::of_run(scenario, trace, state, invariant?, run)
+    }
+
+    /// Returns a trace that ends in `state`, continued by a `run` that violates `invariant`.
+    pub(crate) fn of_run(
+        scenario: &AnyScenario,
+        trace: &[AnyStep],
+        state: &SearchState,
+        invariant: &str,
+        run: FailingRun,
+    ) -> Option<Unrecovered> {
+        let (violation, invariant) = (run.failure(invariant), scenario.find_invariant(invariant)?);
         let trace_len = trace.len();
         let unrecoverable = run.unrecoverable_at.map(|index| match index {
             0 => unrecoverable_since(scenario, trace, invariant, run.cuts),
@@ -57,7 +68,16 @@ impl Unrecovered {
         }
         // The remark is redundant at the end of a run and inside its loop.
         let known = trace_len + run.loop_start.map_or(run.steps.len(), |loop_start| loop_start + 1);
-        if let Some(index) = unrecoverable.filter(|index| *index < known) {
+        // A stored run says nothing about other schedules, which an edit may have changed.
+        let is_confirmed = || {
+            let found = state.recovery_violation(scenario, Some(invariant.name));
+            found.is_some_and(|(_, it)| {
+                it.steps == run.steps && it.unrecoverable_at == run.unrecoverable_at
+            })
+        };
+        if let Some(index) = unrecoverable.filter(|index| *index < known)
+            && (!run.is_stored || is_confirmed())
+        {
             remarks.push((index, "from here on there is no way out".to_string()));
         }
         remarks.shared_sort_by_key(|(index, _)| *index);

@@ -72,7 +72,7 @@ pub fn render<P: Protocol>(
     trace: &[Step<P>],
     invariant: Option<&str>,
 ) -> RenderedTrace {
-    renderer::render(&scenario.erased(), &untyped_steps(trace), invariant, Wording::Debug)
+    renderer::render(&scenario.erased(), &untyped_steps(trace), invariant, None, Wording::Debug)
 }
 
 /// Repeats a simulation run and renders its end: the point at which the progress goal `goal` timed

@@ -26,15 +26,16 @@ use crate::util::words::to_strings;
 /// A rendered trace and the state in which it ends.
 pub(super) type TraceAndState = (RenderedTrace, AnyWorld);
 
-/// See [`render`](super::render).
-pub(super) fn render(
+/// See [`render`](super::render). If a `stored` run continues the trace, none is searched for.
+pub(crate) fn render(
     scenario: &AnyScenario,
     trace: &[AnyStep],
     invariant: Option<&str>,
+    stored: Option<FailingRun>,
     wording: Wording<'_>,
 ) -> RenderedTrace {
     let take = &mut |renderer: &mut Renderer<'_>, step: &AnyStep| renderer.take(step);
-    let ((rendered, _), _) = render_with(scenario, trace, invariant, wording, take);
+    let ((rendered, _), _) = render_with(scenario, trace, invariant, stored, wording, take);
     rendered
 }
 
@@ -43,10 +44,15 @@ pub(super) fn render_with(
     scenario: &AnyScenario,
     trace: &[AnyStep],
     invariant: Option<&str>,
+    stored: Option<FailingRun>,
     wording: Wording<'_>,
     take: &mut dyn FnMut(&mut Renderer<'_>, &AnyStep) -> Result<(), String>,
 ) -> (TraceAndState, Option<FailingRun>) {
-    let outcome = replay(scenario, trace, invariant);
+    let stored = stored.zip(invariant);
+    let outcome = match &stored {
+        Some((run, name)) => Replay::Breaks { steps: trace.len(), violation: run.failure(name) },
+        None => replay(scenario, trace, invariant),
+    };
     let taken = steps_taken(&outcome, trace);
     let mut renderer = Renderer::new(scenario, &trace[..taken], wording);
     for step in &trace[initial_step_count(&trace[..taken])..taken] {
@@ -61,7 +67,10 @@ pub(super) fn render_with(
         Replay::Breaks { violation, .. } => Some(violation.invariant.as_str()),
         Replay::RanToEnd | Replay::WentAnotherWay(_) => None,
     };
-    let run = Unrecovered::after(scenario, trace, &renderer.state, violated);
+    let run = match stored {
+        Some((run, name)) => Unrecovered::of_run(scenario, trace, &renderer.state, name, run),
+        None => Unrecovered::after(scenario, trace, &renderer.state, violated),
+    };
     let mut ending = ending(scenario, outcome, initial_step_count(trace));
     if let (Some(run), Ending::Breaks { step, .. }) = (&run, &mut ending) {
         let _ = run.steps[run.trace_len..].iter().try_for_each(|step| take(&mut renderer, step));

@@ -14,6 +14,7 @@ use crate::explain::rendered::{Ending, RenderedStep, RenderedTrace, StepKind};
 use crate::explain::renderer::render;
 use crate::explain::stall::render_run;
 use crate::protocol::asides::Aside;
+use crate::recovery::FailingRun;
 use crate::simulate::Rerun;
 use crate::system::causality::conflicting_steps;
 use crate::system::untyped::{AnyScenario, AnyStep};
@@ -57,9 +58,11 @@ pub(crate) fn trace_to_svg(
     scenario: &AnyScenario,
     steps: &[AnyStep],
     invariant: Option<&str>,
+    stored: Option<FailingRun>,
     highlights: &Highlights,
 ) -> String {
-    let mut trace = render(scenario, steps, invariant, Wording::Described { violated: invariant });
+    let mut trace =
+        render(scenario, steps, invariant, stored, Wording::Described { violated: invariant });
     let mut remarks = Vec::new();
     for step in &trace.steps {
         remarks.extend(step.asides.iter().map(|aside| match aside {

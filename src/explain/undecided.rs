@@ -52,7 +52,7 @@ impl UndecidedTrace {
 
     pub(super) fn render_with_state(&self, scenario: &AnyScenario) -> TraceAndState {
         let (run, trace_len) = (&self.continuation.run, self.steps.len());
-        let steps = [&self.steps[..], &run.steps].concat();
+        let steps = self.all_steps();
         // What keeps growing may be a field that the protocol's description leaves out.
         let (mut trace, world) =
             render_from(&without_monitors(scenario), None, &steps, Wording::Debug);

@@ -11,7 +11,7 @@ use crate::explore::findings::{Search, SearchEnd};
 use crate::observer::{Observer, Progress};
 use crate::protocol::cuts::Cuts;
 use crate::recovery::{
-    Batching, Origin, OriginVisitor, Recovery, RecoveryResult, RecoverySize, UndecidedTrace,
+    Batching, Origin, OriginVisitor, Query, Recovery, RecoveryResult, RecoverySize, UndecidedTrace,
 };
 use crate::scenario::OrderUse;
 use crate::scenario::Violation;
@@ -157,7 +157,7 @@ impl<'a, S: Search<'a>> Case<'_, S> {
         let Case { scenario, limits, search, prefix, invariant, .. } = *self;
         let name = invariant.name;
         let batching = Batching { threads: limits.threads, is_forced: limits.force_parallel };
-        let mut recovery = Recovery::new(scenario, invariant, cuts).in_batches(batching);
+        let mut recovery = Recovery::new(Query { scenario, invariant, cuts }, batching);
         let witnesses = Witnesses { scenario, search, prefix, invariant };
         let Decision { result, mut witness, has_drifted, is_stopped } =
             self.decide(&mut recovery, cuts, observer)?;
@@ -207,8 +207,8 @@ impl<'a, S: Search<'a>> Case<'_, S> {
             RecoveryResult::Undecided { origin, reason } => {
                 let (steps, state) = (witnesses.trace(origin), witnesses.state(origin));
                 if self.results.undecided.iter().all(|run| run.invariant != name)
-                    && let Some(continuation) = Recovery::new(scenario, invariant, cuts)
-                        .undecided_run(Origin::State(&state))
+                    && let Some(continuation) =
+                        (Query { scenario, invariant, cuts }).undecided_run(Origin::State(&state))
                 {
                     let trace = UndecidedTrace {
                         invariant: name,
@@ -221,7 +221,7 @@ impl<'a, S: Search<'a>> Case<'_, S> {
                 }
                 self.give_up(cuts, reason);
             }
-            RecoveryResult::Fails(_) => self.add_witness(&mut recovery, witness, cuts),
+            RecoveryResult::Fails { .. } => self.add_witness(&mut recovery, witness, cuts),
         }
         Ok(None)
     }
@@ -251,22 +251,22 @@ impl<'a, S: Search<'a>> Case<'_, S> {
             };
 
             // A counterexample is real whatever the reductions assumed. A pass needs them proved.
-            let may_drift = recovery.has_ignored_drift();
+            let may_drift = recovery.parts().has_ignored_drift();
             let is_suspect = match result {
                 RecoveryResult::Within(_) => {
                     search.prove_recovery_symmetric(recovery)?;
-                    if recovery.flushed_soundly() {
+                    if recovery.parts().flushed_soundly() {
                         break result;
                     }
                     continue;
                 }
-                RecoveryResult::Fails(start) => {
-                    witness = witnesses.witness(recovery, start)?;
+                RecoveryResult::Fails { origin, nearest } => {
+                    witness = witnesses.witness(recovery, origin, nearest)?;
                     may_drift && witness.is_none()
                 }
                 RecoveryResult::Undecided { origin, .. } => {
                     may_drift
-                        && Recovery::new(scenario, invariant, cuts)
+                        && (Query { scenario, invariant, cuts })
                             .is_decided_by_delays(Origin::State(&witnesses.state(origin)))
                 }
                 RecoveryResult::Unknown(_) => false,
@@ -342,10 +342,11 @@ impl<'a, S: Search<'a>> Witnesses<'_, S> {
             return false;
         }
         let trace = match (result, &*witness) {
-            (RecoveryResult::Fails(_), Some((_, steps))) => [prefix, steps].concat(),
-            (RecoveryResult::Fails(origin) | RecoveryResult::Undecided { origin, .. }, _) => {
-                self.trace(*origin)
-            }
+            (RecoveryResult::Fails { .. }, Some((_, steps))) => [prefix, steps].concat(),
+            (
+                RecoveryResult::Fails { origin, .. } | RecoveryResult::Undecided { origin, .. },
+                _,
+            ) => self.trace(*origin),
             (RecoveryResult::Within(_) | RecoveryResult::Unknown(_), _) => return false,
         };
         let scenario = &scenario.observing_order();
@@ -354,19 +355,20 @@ impl<'a, S: Search<'a>> Witnesses<'_, S> {
             return false;
         }
 
-        if let (RecoveryResult::Fails(_), Some((violation, _))) = (result, witness) {
+        if let (RecoveryResult::Fails { .. }, Some((violation, _))) = (result, witness) {
             let ordered = state.recovery_violation(scenario, Some(invariant.name));
             return ordered.map(|(ordered, _)| *violation = ordered).is_none();
         }
         scenario.has_drifted(&state.world.nodes)
-            || Recovery::new(scenario, invariant, cuts).is_decided_by_delays(Origin::State(&state))
+            || (Query { scenario, invariant, cuts }).is_decided_by_delays(Origin::State(&state))
     }
 
-    /// Returns the counterexample from the state `start`, if a replay confirms it.
+    /// Returns the counterexample from the state `start`, or else from `nearest`, if a replay confirms it.
     fn witness(
         &self,
         recovery: &mut Recovery<'_>,
         start: usize,
+        nearest: usize,
     ) -> Result<Option<Witness>, S::Error> {
         let replay = |start: usize| {
             let name = Some(self.invariant.name);
@@ -380,7 +382,7 @@ impl<'a, S: Search<'a>> Witnesses<'_, S> {
         // The trace may lead to a permutation of the stored state, which may behave differently now.
         self.search.prove_recovery_symmetric(recovery)?;
         // Or the shortest run takes more timeouts after faults stop than a replay allows.
-        Ok(recovery.nearest_origin().filter(|origin| *origin != start).and_then(replay))
+        Ok(if nearest == start { None } else { replay(nearest) })
     }
 }
 

@@ -27,6 +27,11 @@ impl Play {
             return play.with_continuation(Some(run));
         }
 
+        if let Some(undecided) = file.undecided_trace(scenario) {
+            let recorded = undecided.all_steps().split_off(play.start_steps.len());
+            return Play { recorded, is_saved: true, ..play };
+        }
+
         let starts = initial_step_count(&file.steps);
         let length = file.steps.len() - starts;
         match file.replayed(scenario) {

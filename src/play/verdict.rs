@@ -64,7 +64,7 @@ impl Play {
         {
             file = file.ending_at(steps, &violation.needing(file.needs()));
         }
-        self.text_of(&file)
+        self.text_of(&file.with_continuation(&self.scenario))
     }
 
     pub(super) fn text_of(&self, file: &Counterexample) -> Option<String> {

@@ -8,11 +8,15 @@ use std::ops::Range;
 
 use splitbrain_invariants::interrupt;
 
-use crate::recovery::graph::{Graph, ORIGIN_BATCH, RecoveryStatus};
-use crate::recovery::interned::{InFlightFate, Key, NodeAction};
+use crate::recovery::forced::ForcedStates;
+use crate::recovery::graph::ORIGIN_BATCH;
+use crate::recovery::interned::{InFlightFate, InternedParts, Key, NodeAction};
 use crate::recovery::lookahead::{Lookups, StepLabel};
+use crate::recovery::statuses::RecoveryStatus;
 use crate::recovery::tables::KeySet;
+use crate::recovery::timing::TimerModel;
 use crate::recovery::{FIRST_ANALYSIS, Origins, RecoveryLimit, RecoverySize};
+use crate::scenario::recovery::RecoveryConfig;
 use crate::util::errors::Stopped;
 
 /// The longest runs from a state to recovery.
@@ -62,8 +66,9 @@ struct Frame {
 }
 
 struct DepthFirst<'g, 'a> {
-    /// Only its tables are used.
-    graph: &'g mut Graph<'a>,
+    parts: &'g mut InternedParts<'a>,
+    config: RecoveryConfig,
+    forced: ForcedStates,
     /// The states, each with the bits of its [`Longest`].
     visited: KeySet,
     path: Vec<Frame>,
@@ -77,22 +82,26 @@ struct DepthFirst<'g, 'a> {
     buffers: (Vec<NodeAction>, Key),
 }
 
-/// Returns the most timeouts that recovery takes, or `None` if that needs the graph. `main_states`
-/// is the size of the main search.
+/// Returns the most timeouts that recovery takes and the states in which counts have mattered, or
+/// `None` if that needs the graph. `main_states` is the size of the main search.
 ///
 /// # Errors
 /// Returns the reason for which `origins` or `limit` ended the search.
 pub(super) fn longest_recovery(
-    graph: &mut Graph<'_>,
+    parts: &mut InternedParts<'_>,
+    model: TimerModel,
     cases: &[InFlightFate],
     main_states: usize,
     origins: &Origins<'_>,
     limit: &mut RecoveryLimit<'_>,
-) -> Result<Option<u32>, Stopped> {
-    graph.parts.terms.keeps_actual = true;
+) -> Result<Option<(u32, ForcedStates)>, Stopped> {
+    let config = parts.use_model(model);
+    parts.terms.keeps_actual = true;
     let mut search = DepthFirst {
-        visited: graph.worlds.empty_like(),
-        graph,
+        visited: parts.key_set(),
+        forced: ForcedStates::new(parts),
+        parts,
+        config,
         path: Vec::new(),
         steps: Lookups::default(),
         timeouts: 0,
@@ -101,7 +110,7 @@ pub(super) fn longest_recovery(
         buffers: Default::default(),
     };
     match cases.iter().try_for_each(|&fate| search.search_case(fate, origins, limit)) {
-        Ok(()) => Ok(Some(search.timeouts)),
+        Ok(()) => Ok(Some((search.timeouts, search.forced))),
         Err(Stop::Limit(reason)) => Err(reason),
         Err(Stop::NeedsGraph) => Ok(None),
     }
@@ -114,13 +123,13 @@ impl DepthFirst<'_, '_> {
         origins: &Origins<'_>,
         limit: &mut RecoveryLimit<'_>,
     ) -> Result<(), Stop> {
-        if self.graph.parts.origins.is_redundant(fate) {
+        if self.parts.origins.is_redundant(fate) {
             return Ok(());
         }
         let mut result = Ok(());
         let mut count = 0_usize;
         let listed = origins(&mut |_, origin| {
-            if self.graph.origin_key(origin, fate, &mut self.key) {
+            if self.parts.origin_key(origin, fate, &mut self.key) {
                 self.steps.push(&self.visited, &self.key, StepLabel::default());
             }
             count += 1;
@@ -139,7 +148,7 @@ impl DepthFirst<'_, '_> {
 
     /// Follows every run from the origins in `steps`.
     fn search_batch(&mut self, limit: &mut RecoveryLimit<'_>) -> Result<(), Stop> {
-        let config = self.graph.config;
+        let config = self.config;
         let (max_steps, max_timeouts) = (config.steps().min(MAX_STEPS), u32::from(config.timeouts));
         // Messages that pile up can hide a short counterexample behind any number of states. The
         // graph finds it, so the work that is risked here stays proportional to the work done.
@@ -194,7 +203,7 @@ impl DepthFirst<'_, '_> {
         if let Some(bits) = self.visited.find(packed) {
             return Ok(Target::Known(Longest::from_bits(bits)?));
         }
-        match self.graph.cached_status(key) {
+        match self.parts.cached_status(key) {
             RecoveryStatus::Recovered => return Ok(Target::Known(Longest::default())),
             RecoveryStatus::Panics => return Err(Stop::NeedsGraph),
             RecoveryStatus::Pending => {}
@@ -209,7 +218,7 @@ impl DepthFirst<'_, '_> {
         if self.visited.len() % 1_024 == 1 {
             self.check_size(limit)?;
         }
-        let parts = &mut self.graph.parts;
+        let parts = &mut *self.parts;
         if self.visited.len() == 8 * FIRST_ANALYSIS && parts.flushed().is_empty() {
             // The protocol seems to declare no obsolete messages, so stop looking for them.
             parts.obsolete.are_flushed = false;
@@ -221,17 +230,17 @@ impl DepthFirst<'_, '_> {
             return Err(Stop::NeedsGraph);
         }
         if self.steps.entries[first].label.fires {
-            self.graph.record_forced(&self.key);
+            self.forced.record(self.parts, &self.key);
         }
         self.steps.look_up(&self.visited, first);
         Ok(first..self.steps.entries.len())
     }
 
     fn check_size(&self, limit: &mut RecoveryLimit<'_>) -> Result<(), Stop> {
-        if self.visited.is_full() || self.graph.inputs.is_full() {
+        if self.visited.is_full() || self.parts.statuses.is_full() {
             return Err(Stop::NeedsGraph);
         }
-        let bytes = self.graph.size().bytes + self.visited.bytes();
+        let bytes = self.parts.bytes() + self.forced.states.bytes() + self.visited.bytes();
         limit(RecoverySize { states: self.visited.len(), bytes })
             .map_or(Ok(()), |reason| Err(Stop::Limit(Stopped(reason))))
     }

@@ -4,12 +4,10 @@ use std::collections::BTreeSet;
 
 use splitbrain_invariants::interrupt;
 
-use crate::protocol::Protocol;
+use crate::recovery::graph::Graph;
 use crate::recovery::interned::{InFlightFate, InternedParts, Key, NodeAction, WorldStep};
 use crate::recovery::timing::TimerModel;
-use crate::recovery::{
-    FIRST_ANALYSIS, Origin, OriginResult, OriginVisitor, Recovery, RecoverySize, UNDECIDED_STATES,
-};
+use crate::recovery::{Origin, OriginVisitor, RecoverySize};
 use crate::system::untyped::AnyStep;
 
 /// The most rounds of a loop that are followed. Timers with similar periods keep their order for many.
@@ -76,19 +74,17 @@ impl Schedule {
     }
 }
 
-impl Recovery<'_> {
+impl InternedParts<'_> {
     /// Returns whether the current model of timers has runs that do not count.
     pub(crate) fn has_ignored_drift(&self) -> bool {
-        let parts = &self.graph.parts;
-        parts.timings.model() == TimerModel::Counted
-            && parts.scenario.ignores_drift(self.graph.invariant)
+        self.timings.model() == TimerModel::Counted && self.scenario.ignores_drift(self.invariant)
     }
 
     /// Returns whether a run that does not recover may owe that to drift. It does not if it keeps the
     /// delays, or does so up to a state from which no order of timeouts recovers. The search for such an
     /// order ends after about `max` states.
     ///
-    /// This discards the states of the graph.
+    /// This changes the model of timers.
     pub(super) fn may_need_drift(
         &mut self,
         run: &Schedule,
@@ -97,19 +93,19 @@ impl Recovery<'_> {
     ) -> bool {
         self.has_ignored_drift()
             && self
-                .first_early_timeout(run, origin)
+                .first_early_timeout(TimerModel::Exact, run, origin)
                 .is_some_and(|state| self.may_recover(state, max))
     }
 
-    /// Returns the first state in which the run fires a timer although another is due before it.
+    /// Returns the first state in which the run fires a timer although `model` lets another come first.
     pub(super) fn first_early_timeout<'r>(
         &mut self,
+        model: TimerModel,
         run: &'r Schedule,
         origin: Origin<'_>,
     ) -> Option<&'r Key> {
-        self.graph.restart(TimerModel::Exact);
-        let parts = &mut self.graph.parts;
-        let mut timing = parts.initial_timing(run.state(0)?, origin);
+        self.use_model(model);
+        let mut timing = self.initial_timing(run.state(0)?, origin);
         let (prefix, cycle) = run.steps.split_at(run.loop_start.unwrap_or(run.len()));
 
         let mut seen = BTreeSet::new();
@@ -117,11 +113,11 @@ impl Recovery<'_> {
             for TimedStep { before, action, timers, .. } in steps {
                 interrupt::poll();
                 let mut key = before.clone();
-                key[parts.timing_index()] = timing;
-                if action.1.fires() && !parts.actions(&key).contains(action) {
+                key[self.timing_index()] = timing;
+                if action.1.fires() && !self.actions(&key).contains(action) {
                     return Some(before);
                 }
-                timing = parts.timing_after(&key, action.1, *timers);
+                timing = self.timing_after(&key, action.1, *timers);
             }
             if !seen.insert(timing) {
                 return None;
@@ -131,12 +127,11 @@ impl Recovery<'_> {
     }
 
     /// Returns `false` if a search of about `max` states shows that no run from `state` recovers.
-    fn may_recover(&mut self, state: &[u32], max: usize) -> bool {
-        let graph = &mut self.graph;
+    pub(super) fn may_recover(&mut self, state: &[u32], max: usize) -> bool {
         let origin = &|visit: &mut OriginVisitor<'_>| visit((0, 0), Origin::Interned(state));
         let limit = &mut |size: RecoverySize| (size.states > max).then(String::new);
         loop {
-            graph.restart(TimerModel::Ordered);
+            let mut graph = Graph::new(self, TimerModel::Ordered, None);
             let mut searched = graph.set_origins(origin, InFlightFate::Delivered, limit);
             while !graph.is_complete() && !graph.parts.terms.merged_wrongly() && searched.is_ok() {
                 searched = graph.expand(graph.expanded.max(FIRST_LOOK), limit);
@@ -148,24 +143,5 @@ impl Recovery<'_> {
                 return searched.is_err() || graph.cut_off.is_some();
             }
         }
-    }
-
-    /// Whether a small search shows that only drift has left the runs from `origin` undecided.
-    pub(crate) fn is_decided_by_delays(&mut self, origin: Origin<'_>) -> bool {
-        let max = self.limit_for_loops(UNDECIDED_STATES);
-        matches!(self.search_from(self.cases(), origin, max), Ok(OriginResult::Recovers))
-    }
-
-    /// Whether a small search shows that every run from `origin` recovers if timers keep their delays.
-    pub(super) fn passes_without_drift(&mut self, origin: Origin<'_>) -> bool {
-        if self.graph.parts.scenario.protocol.as_transitions().is_some() {
-            return false;
-        }
-        // The limits of the search depend on the delays that are known.
-        self.sample(self.cases(), origin);
-        let limit = &mut |size: RecoverySize| (size.states > FIRST_ANALYSIS).then(String::new);
-        let origin = &|visit: &mut OriginVisitor<'_>| visit((0, 0), origin);
-        let exact = self.search_with(TimerModel::Exact, self.cases(), origin, limit);
-        exact.is_ok_and(|(_, analysis)| self.passes(&analysis)) && self.flushed_soundly()
     }
 }

@@ -12,9 +12,10 @@
 //!   backoff was too short is no longer interrupted.
 
 use crate::protocol::{Delay, NodeId, Span};
-use crate::recovery::graph::Graph;
 use crate::recovery::interned::Key;
-use crate::recovery::sampling::{HandlerSamples, SAMPLES, Sample, sample_one, sample_with_loops};
+use crate::recovery::sampling::{
+    HandlerSamples, SAMPLES, Sample, Sampler, sample_one, sample_with_loops,
+};
 use crate::scenario::facts::name_timers;
 use crate::system::untyped::{Value, timer_kind};
 use crate::util::vec_map::VecMap;
@@ -135,31 +136,41 @@ impl ExtremeDelays {
         Delay { least: Span::micros(least), most: Span::micros(most) }
     }
 
-    fn recovers(&mut self, graph: &mut Graph<'_>, first: &Key, run: u64, mode: Mode) -> bool {
+    fn recovers(
+        &mut self,
+        sampler: &mut Sampler<'_, '_>,
+        first: &Key,
+        run: u64,
+        mode: Mode,
+    ) -> bool {
         self.mode = mode;
-        let sampled = sample_one(graph, first, run, HandlerSamples::Random, Some(self), false);
+        let sampled = sample_one(sampler, first, run, HandlerSamples::Random, Some(self), false);
         matches!(sampled, Sample::Recovers)
     }
 
     /// Returns whether the last schedule has failed only for lack of randomness.
-    fn has_recovering_control(&mut self, graph: &mut Graph<'_>, first: &Key) -> bool {
+    fn has_recovering_control(&mut self, sampler: &mut Sampler<'_, '_>, first: &Key) -> bool {
         let early = self.early.len().max(1);
         (0..early.max(SAMPLES as usize))
-            .any(|run| self.recovers(graph, first, run as u64, Mode::Control(run % early)))
+            .any(|run| self.recovers(sampler, first, run as u64, Mode::Control(run % early)))
     }
 }
 
-/// Returns a schedule from `first` that does not recover because of its extreme delays. The graph
+/// Returns a schedule from `first` that does not recover because of its extreme delays. The sampler
 /// must have exact delays.
-pub(super) fn sample_extremes(graph: &mut Graph<'_>, first: &Key) -> Option<(Sample, Extremes)> {
+pub(super) fn sample_extremes(
+    sampler: &mut Sampler<'_, '_>,
+    first: &Key,
+) -> Option<(Sample, Extremes)> {
     let mut delays = ExtremeDelays::default();
     while delays.pattern < delays.pattern_count() {
         let run = SAMPLES + u64::from(delays.pattern);
-        if !delays.recovers(graph, first, run, Mode::Extreme)
-            && !delays.has_recovering_control(graph, first)
+        if !delays.recovers(sampler, first, run, Mode::Extreme)
+            && !delays.has_recovering_control(sampler, first)
         {
             delays.mode = Mode::Extreme;
-            match sample_with_loops(graph, first, run, HandlerSamples::Random, Some(&mut delays)) {
+            match sample_with_loops(sampler, first, run, HandlerSamples::Random, Some(&mut delays))
+            {
                 Sample::Recovers => {}
                 sampled => return Some((sampled, delays.used)),
             }

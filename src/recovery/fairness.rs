@@ -60,7 +60,7 @@ fn delivered(obligation: &Obligation) -> Option<u32> {
 
 impl Cycles {
     /// Collects the steps between `members`, which must be sorted.
-    pub(super) fn new(graph: &mut Graph<'_>, members: &[u32]) -> Cycles {
+    pub(super) fn new(graph: &mut Graph<'_, '_>, members: &[u32]) -> Cycles {
         let mut steps = IndexMap::default();
         let mut deliverable = BTreeSet::new();
         let mut due = graph.parts.may_starve().then(Vec::new);

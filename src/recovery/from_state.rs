@@ -2,10 +2,9 @@
 
 use crate::protocol::cuts::Cuts;
 use crate::recovery::interned::InFlightFate;
+use crate::recovery::query::OriginResult;
 use crate::recovery::sampling::Sample;
-use crate::recovery::{
-    FEW_STATES, FIRST_ANALYSIS, FailingRun, Origin, OriginResult, Recovery, SHORTENING_STATES,
-};
+use crate::recovery::{FEW_STATES, FIRST_ANALYSIS, FailingRun, Origin, Query, SHORTENING_STATES};
 use crate::scenario::{NodeBits, Violation};
 use crate::system::SearchState;
 use crate::system::untyped::{AnyInvariant, AnyScenario};
@@ -36,7 +35,7 @@ pub(crate) fn sample_failure(
     }
     for case in scenario.restart_cases().rev() {
         for cuts in cuts(&case) {
-            match Recovery::new(&case, invariant, cuts).sample_failure(origin, max) {
+            match (Query { scenario: &case, invariant, cuts }).sample_failure(origin, max) {
                 Ok(None) => {}
                 Ok(Some(run)) => return Ok(Some(run)),
                 Err(Undecided) => result = Err(Undecided),
@@ -62,15 +61,15 @@ impl SearchState {
 
     fn failing_run(&self, scenario: &AnyScenario, invariant: &AnyInvariant) -> Option<FailingRun> {
         let (mut cases, origin) = (self.viable_cuts(scenario, invariant), Origin::State(self));
-        let recovery = |cuts: &Cuts| Recovery::new(scenario, invariant, *cuts);
+        let query = |cuts: &Cuts| Query { scenario, invariant, cuts: *cuts };
         if cases.len() > 1 {
             // A search that finds nothing can be long, so those that are sure to find a run come first.
-            let passes = |cuts: &Cuts| recovery(cuts).sampled_failure(origin).is_none();
+            let passes = |cuts: &Cuts| query(cuts).sampled_failure(origin).is_none();
             let mut ranked = Vec::from_iter(cases.iter().map(|cuts| (passes(cuts), *cuts)));
             ranked.shared_sort_by_key(|(passes, _)| *passes);
             cases = ranked.into_iter().map(|(_, cuts)| cuts).collect();
         }
-        cases.iter().find_map(|cuts| recovery(cuts).failing_run(origin))
+        cases.iter().find_map(|cuts| query(cuts).failing_run(origin))
     }
 
     /// Returns the violation if a few sampled schedules show that there is one.
@@ -116,8 +115,8 @@ impl SearchState {
         invariant: &AnyInvariant,
         cuts: Cuts,
     ) -> Option<FailingRun> {
-        let mut recovery = Recovery::new(scenario, invariant, cuts);
-        match recovery.sample(&[InFlightFate::Delivered], Origin::State(self)).outcome {
+        let mut parts = Query { scenario, invariant, cuts }.tables();
+        match parts.sample(&[InFlightFate::Delivered], Origin::State(self)).outcome {
             Sample::Fails(run, _) => Some(run),
             Sample::Recovers | Sample::CutOff(..) => None,
         }
@@ -131,7 +130,7 @@ impl SearchState {
         invariant: &AnyInvariant,
         cuts: Cuts,
     ) -> bool {
-        let result = Recovery::new(scenario, invariant, cuts).search_from(
+        let result = Query { scenario, invariant, cuts }.tables().search_from(
             &[InFlightFate::Delivered],
             Origin::State(self),
             FIRST_ANALYSIS * 2,
@@ -147,10 +146,10 @@ impl SearchState {
         invariant: &AnyInvariant,
     ) -> bool {
         let passes = |case: &AnyScenario, cuts: Cuts| {
-            let recovery = || Recovery::new(case, invariant, cuts);
+            let query = Query { scenario: case, invariant, cuts };
             // A search takes no samples, so it also passes if the failure needs one.
-            recovery().passes_without_drift(Origin::State(self))
-                && !recovery().fails_with_samples(Origin::State(self))
+            query.passes_without_drift(Origin::State(self))
+                && !query.fails_with_samples(Origin::State(self))
         };
         !self.viable_cuts(scenario, invariant).is_empty()
             && scenario.restart_cases().all(|case| {

@@ -11,19 +11,17 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Range;
 
-use splitbrain_invariants::{InvariantResult, interrupt};
+use splitbrain_invariants::interrupt;
 
-use crate::protocol::cuts::Cuts;
-use crate::protocol::node::try_user_code;
-use crate::protocol::{Panic, Protocol};
-use crate::recovery::interned::{InFlightFate, InternedParts, Key, SHARED_IDS};
+use crate::recovery::forced::ForcedStates;
+use crate::recovery::interned::{InFlightFate, InternedParts, Key};
 use crate::recovery::lookahead::{Batching, Lookahead, Lookups, StepLabel};
+use crate::recovery::statuses::RecoveryStatus;
 use crate::recovery::tables::{KeySet, PackedKey};
-use crate::recovery::timing::{NO_TIMERS, TimerModel};
-use crate::recovery::{FIRST_ANALYSIS, Origin, Origins, RecoveryLimit, RecoverySize};
+use crate::recovery::timing::TimerModel;
+use crate::recovery::{FIRST_ANALYSIS, Origins, RecoveryLimit, RecoverySize};
+use crate::scenario::Reason;
 use crate::scenario::recovery::RecoveryConfig;
-use crate::scenario::{CheckResult, Reason};
-use crate::system::untyped::{AnyInvariant, AnyScenario};
 use crate::util::errors::Stopped;
 
 /// The target of a step, and whether a timer fires in it.
@@ -61,15 +59,6 @@ pub(super) struct RecoveryOrigin {
     pub(super) depth: u32,
 }
 
-/// What the invariant says of a state.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum RecoveryStatus {
-    Recovered,
-    Pending,
-    /// The invariant panics, which ends the run as a violation.
-    Panics,
-}
-
 /// The limit that cut off a run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum CutOff {
@@ -85,15 +74,13 @@ pub(super) struct QueuedWorld {
     timeouts: u16,
 }
 
-pub(super) struct Graph<'a> {
+/// One search. It adds to the handler calls in `parts`, which outlive it.
+pub(super) struct Graph<'g, 'a> {
     /// Without it, states are taken from the frontier one at a time.
     pub(super) batching: Option<Batching>,
-    pub(super) parts: InternedParts<'a>,
-    pub(super) invariant: &'a AnyInvariant,
-    /// The distinct inputs of the invariant: tuples of nodes, or sets of open obligations.
-    pub(super) inputs: KeySet,
-    /// By input: what the invariant says, and the fewest timeouts after which a state had it.
-    pub(super) results: Vec<(RecoveryStatus, u16)>,
+    pub(super) parts: &'g mut InternedParts<'a>,
+    /// By input of the invariant: the fewest timeouts after which a state had it.
+    fewest_timeouts: Vec<u16>,
     pub(super) worlds: KeySet,
     /// By state: what the invariant says.
     statuses: Vec<RecoveryStatus>,
@@ -107,9 +94,7 @@ pub(super) struct Graph<'a> {
     edges: Vec<Edge>,
     /// By state: whether it also represents one with higher terms.
     pub(super) is_merged: Vec<bool>,
-    /// The states in which [overtake counts matter](InternedParts::counts_matter), without their
-    /// timings.
-    pub(super) forced: KeySet,
+    pub(super) forced: ForcedStates,
     /// The limits of a run under the current model of timers.
     pub(super) config: RecoveryConfig,
     /// The states with a step that depends on the absolute values of terms.
@@ -136,22 +121,35 @@ pub(super) const ORIGIN_BATCH: usize = 128;
 /// The most states and edges that 32-bit numbers can address, with room for more expansions.
 const CAPACITY: usize = 2_000_000_000;
 
-impl<'a> Graph<'a> {
+impl<'g, 'a> Graph<'g, 'a> {
+    /// Begins a search with these rules for timers.
     pub(super) fn new(
-        scenario: &'a AnyScenario,
-        invariant: &'a AnyInvariant,
-        cuts: Cuts,
-    ) -> Graph<'a> {
-        let parts = InternedParts::new(scenario, invariant, cuts);
+        parts: &'g mut InternedParts<'a>,
+        model: TimerModel,
+        batching: Option<Batching>,
+    ) -> Self {
+        let (config, forced) = (parts.use_model(model), ForcedStates::new(parts));
+        Graph::empty(parts, config, forced, batching)
+    }
+
+    /// Begins the same search again, after it has learnt that terms must be treated differently.
+    pub(super) fn again(self) -> Self {
+        Graph::empty(self.parts, self.config, self.forced, self.batching)
+    }
+
+    fn empty(
+        parts: &'g mut InternedParts<'a>,
+        config: RecoveryConfig,
+        forced: ForcedStates,
+        batching: Option<Batching>,
+    ) -> Self {
         Graph {
-            batching: None,
-            config: parts.rules.config,
-            forced: KeySet::new(scenario.nodes + SHARED_IDS),
+            batching,
+            config,
+            forced,
+            worlds: parts.key_set(),
             parts,
-            invariant,
-            inputs: KeySet::new(0),
-            results: Vec::new(),
-            worlds: KeySet::new(scenario.nodes + SHARED_IDS),
+            fewest_timeouts: Vec::new(),
             statuses: Vec::new(),
             origins: Vec::new(),
             frontier: BTreeMap::new(),
@@ -168,63 +166,6 @@ impl<'a> Graph<'a> {
         }
     }
 
-    /// Returns a new graph for the same invariant.
-    pub(super) fn empty_like(&self) -> Graph<'a> {
-        Graph {
-            batching: self.batching,
-            ..Graph::new(self.parts.scenario, self.invariant, self.parts.cuts)
-        }
-    }
-
-    /// Removes all states, and keeps the cached handler results.
-    pub(super) fn clear(&mut self) {
-        self.worlds = self.worlds.empty_like();
-        self.origins.clear();
-        self.frontier.clear();
-        self.ranges.clear();
-        self.edges.clear();
-        self.is_merged.clear();
-        self.absolute.clear();
-        self.panics.clear();
-        self.zero_loop = None;
-        self.is_sampling.clear();
-        self.expanded = 0;
-        self.statuses.clear();
-        self.cut_off = None;
-        self.results.iter_mut().for_each(|(_, timeouts)| *timeouts = u16::MAX);
-    }
-
-    /// Like [`clear`](Self::clear), for a search with these rules for timers.
-    pub(super) fn restart(&mut self, model: TimerModel) {
-        self.clear();
-        self.forced = self.forced.empty_like();
-        self.parts.terms.keeps_actual = false;
-        self.parts.terms.take_invalidated();
-        self.parts.timings.set_model(model);
-        self.config = self.parts.rules.config;
-        if model == TimerModel::Exact && !self.parts.rules.is_stability() {
-            // No count limits the short timeouts that pass while a run waits for a long one.
-            let spread = self.parts.timings.spread(self.parts.scenario.has_tcp());
-            let timeouts = spread.saturating_mul(self.config.timeouts.into());
-            self.config.timeouts = timeouts.try_into().unwrap_or(u16::MAX);
-        }
-    }
-
-    /// Adds a state in which a timer can fire to `forced`, if it belongs there. The actions of a
-    /// transition system have no delays to compare the counts with.
-    pub(super) fn record_forced(&mut self, key: &[u32]) {
-        if self.parts.counts_matter(key) && self.parts.scenario.protocol.as_transitions().is_none()
-        {
-            let mut key = key.to_vec();
-            key[self.parts.timing_index()] = NO_TIMERS;
-            self.words.clear();
-            let packed = self.forced.pack(&key, &mut self.words);
-            if self.forced.find(packed).is_none() {
-                self.forced.push(packed);
-            }
-        }
-    }
-
     /// Returns the number of states, and the approximate memory of the graph and its analysis.
     pub(super) fn size(&self) -> RecoverySize {
         // What the search and the analysis add to a key.
@@ -232,51 +173,12 @@ impl<'a> Graph<'a> {
         let states = self.worlds.len();
         let bytes = self.worlds.bytes()
             + states * PER_STATE
-            + self.inputs.bytes()
-            + self.forced.bytes()
-            + size_of_val(&*self.results)
+            + self.forced.states.bytes()
+            + size_of_val(&*self.fewest_timeouts)
             + size_of_val(&*self.edges)
             + size_of_val(&*self.origins)
             + self.parts.bytes();
         RecoverySize { states, bytes }
-    }
-
-    /// Evaluates the invariant in a state.
-    pub(super) fn check(&self, key: &[u32]) -> CheckResult {
-        if self.parts.responses.monitor.is_some() {
-            return self.parts.responses.check(key[self.parts.scenario.nodes]);
-        }
-        Reason::of_check(self.evaluate_predicate(key))
-    }
-
-    fn evaluate_predicate(&self, key: &[u32]) -> Result<InvariantResult, Panic> {
-        let InternedParts { scenario, cuts, .. } = self.parts;
-        let nodes = self.parts.nodes(key);
-        try_user_code(|| scenario.has_recovered(self.invariant, &nodes, cuts).unwrap_or(Ok(())))
-    }
-
-    /// Returns why the invariant does not hold in a state, or nothing if it does.
-    pub(super) fn reason(&self, key: &[u32]) -> Reason {
-        let reason = self.check(key).err().unwrap_or_default();
-        match self.parts.silent_timeouts(key) {
-            Some(timeouts) => reason.with_remark(&format!(
-                "periodic tasks go on, without an effect in {timeouts} more timeouts (a higher \
-                 RecoveryConfig::timeouts tries more)"
-            )),
-            None => reason,
-        }
-    }
-
-    /// Like [`check`](Self::check), but distinguishes a panic.
-    pub(super) fn status(&self, key: &[u32]) -> RecoveryStatus {
-        if self.parts.responses.monitor.is_some() {
-            return self.parts.responses.status(key[self.parts.scenario.nodes]);
-        }
-        match self.evaluate_predicate(key) {
-            Ok(Ok(())) => RecoveryStatus::Recovered,
-            Ok(Err(_)) => RecoveryStatus::Pending,
-            Err(_) => RecoveryStatus::Panics,
-        }
     }
 
     /// Whether the predicate is true in a state of the graph, which needs `stabilizes`.
@@ -284,40 +186,6 @@ impl<'a> Graph<'a> {
     pub(super) fn holds_in(&self, world: u32) -> bool {
         self.parts.rules.is_stability()
             && self.statuses[world as usize] == RecoveryStatus::Recovered
-    }
-
-    /// Returns the index in `results` of what the invariant reads of a state.
-    fn evaluate(&mut self, key: &[u32]) -> usize {
-        let nodes = self.parts.scenario.nodes;
-        let input = if self.parts.responses.monitor.is_some() {
-            &key[nodes..=nodes]
-        } else {
-            &key[..nodes]
-        };
-        self.words.clear();
-        let input = self.inputs.pack(input, &mut self.words);
-        let index = self.inputs.find(input).unwrap_or_else(|| self.inputs.push(input)) as usize;
-        if index == self.results.len() {
-            self.results.push((self.status(key), u16::MAX));
-        }
-        index
-    }
-
-    pub(super) fn cached_status(&mut self, key: &[u32]) -> RecoveryStatus {
-        let index = self.evaluate(key);
-        self.results[index].0
-    }
-
-    /// Returns the status of a state, and checks that its `normal` form has the same. Also returns
-    /// the index of the latter in `results`.
-    fn merged_status(&mut self, key: &[u32], normal: Option<&[u32]>) -> (RecoveryStatus, usize) {
-        let actual = self.evaluate(key);
-        let input = normal.map_or(actual, |normal| self.evaluate(normal));
-        let status = self.results[actual].0;
-        if self.results[input].0 != status {
-            self.parts.terms.invariant_differs();
-        }
-        (status, input)
     }
 
     /// Returns the number of a state that is in the graph.
@@ -340,12 +208,14 @@ impl<'a> Graph<'a> {
             return Some(number);
         }
         let normal = self.parts.normal(key);
-        let (status, input) = self.merged_status(key, normal.as_deref());
+        let (status, input) = self.parts.merged_status(key, normal.as_deref());
         if self.parts.rules.is_stability() {
             // Timers that drift against each other pass through many zones with the same nodes.
             // There are finitely many of those, so they do not count toward the limit.
-            timeouts = timeouts.min(self.results[input].1);
-            self.results[input].1 = timeouts;
+            let known = self.fewest_timeouts.len();
+            self.fewest_timeouts.resize(known.max(input + 1), u16::MAX);
+            timeouts = timeouts.min(self.fewest_timeouts[input]);
+            self.fewest_timeouts[input] = timeouts;
         } else if status == RecoveryStatus::Recovered {
             return None;
         }
@@ -382,7 +252,7 @@ impl<'a> Graph<'a> {
         let mut key = Key::new();
         let mut visited = 0_usize;
         origins(&mut |(state, depth), origin| {
-            if self.origin_key(origin, fate, &mut key) {
+            if self.parts.origin_key(origin, fate, &mut key) {
                 batch.push(&self.worlds, &key, (state as u32, depth));
             }
             visited += 1;
@@ -393,25 +263,6 @@ impl<'a> Graph<'a> {
         })?;
         self.add_origins(&mut batch);
         Ok(())
-    }
-
-    /// Returns whether runs must be followed from an origin. If so, `key` is the state in which
-    /// they start.
-    pub(super) fn origin_key(
-        &mut self,
-        origin: Origin<'_>,
-        fate: InFlightFate,
-        key: &mut Key,
-    ) -> bool {
-        if !self.parts.begin_key(origin, key)
-            || !self.parts.rules.is_stability()
-                && self.cached_status(key) == RecoveryStatus::Recovered
-        {
-            return false;
-        }
-        self.parts.complete_key(origin, fate, key);
-        self.parts.flush(key, |_, _| true);
-        true
     }
 
     /// Empties a batch of states of the main search, each labelled with its number and depth.
@@ -430,7 +281,7 @@ impl<'a> Graph<'a> {
     fn check_size(&self, limit: &mut RecoveryLimit<'_>) -> Result<(), Stopped> {
         if self.edges.len().max(self.worlds.len()) > CAPACITY
             || self.worlds.is_full()
-            || self.inputs.is_full()
+            || self.parts.statuses.is_full()
         {
             return Err(Stopped(
                 "the recovery search has more states than it can index".to_string(),
@@ -528,8 +379,7 @@ impl<'a> Graph<'a> {
     fn take_steps(&mut self, world: u32, steps: &mut Lookups<StepLabel>) {
         steps.truncate(0);
         let key = self.worlds.key(world);
-        if let Some((message, is_absolute)) = steps.push_taken(&mut self.parts, &self.worlds, &key)
-        {
+        if let Some((message, is_absolute)) = steps.push_taken(self.parts, &self.worlds, &key) {
             self.absolute.extend(is_absolute.then_some(world));
             self.panics.insert(world, message);
         }
@@ -554,7 +404,7 @@ impl<'a> Graph<'a> {
         if self.parts.timings.model() == TimerModel::Counted
             && self.edges[first..].iter().any(|edge| edge.fires())
         {
-            self.record_forced(&self.worlds.key(from.world));
+            self.forced.record(self.parts, &self.worlds.key(from.world));
         }
     }
 
@@ -577,29 +427,13 @@ impl<'a> Graph<'a> {
         self.is_merged = is_merged;
     }
 
-    /// Stops merging if the handlers or the invariant behave differently in these states of a failing
-    /// run once their terms are raised. The run may then recover.
-    pub(super) fn check_higher_terms(&mut self, run: &[Key]) {
-        let nodes = self.parts.scenario.nodes;
-        for key in run {
-            self.parts.check_distant_terms(key);
-            let fails = self.cached_status(key) != RecoveryStatus::Recovered;
-            let mut key = key.clone();
-            while fails && self.parts.raise(&mut key[..nodes]) {
-                if self.check(&key).is_ok() {
-                    return self.parts.terms.invariant_differs();
-                }
-            }
-        }
-    }
-
     /// Whether each state with actual terms has a normal form in this set, with the same status.
     pub(super) fn is_represented_by(&mut self, normal_forms: &KeySet) -> bool {
         self.parts.terms.keeps_actual = false;
         let is_represented = (0..self.worlds.len() as u32).all(|world| {
             let key = self.worlds.key(world);
             let normal = self.parts.normal(&key).unwrap_or_else(|| key.clone());
-            self.merged_status(&key, Some(&normal));
+            self.parts.merged_status(&key, Some(&normal));
             self.words.clear();
             !self.parts.terms.merged_wrongly()
                 && normal_forms.find(normal_forms.pack(&normal, &mut self.words)).is_some()
@@ -616,7 +450,7 @@ impl<'a> Graph<'a> {
             if self.is_merged[world as usize] && self.holds_in(world) {
                 let mut key = self.worlds.key(world);
                 while known.insert(key[..nodes].to_vec()) && self.parts.raise(&mut key[..nodes]) {
-                    if self.check(&key).is_err() {
+                    if self.parts.check(&key).is_err() {
                         return true;
                     }
                 }

@@ -16,11 +16,13 @@ use crate::recovery::calls::RecoveryOutcome;
 use crate::recovery::obsolete::ObsoleteCache;
 use crate::recovery::origins::OriginCache;
 use crate::recovery::responses::ResponseTables;
-use crate::recovery::tables::PairMap;
+use crate::recovery::statuses::Statuses;
+use crate::recovery::tables::{KeySet, PairMap};
 use crate::recovery::terms::TermTables;
 use crate::recovery::ticking::Ticking;
 use crate::recovery::timing::{TimerModel, Timings, UNTRACKED};
 use crate::scenario::connections::Buffers;
+use crate::scenario::recovery::RecoveryConfig;
 use crate::scenario::{Reason, RecoveryRules};
 use crate::system::untyped::{
     AnyInvariant, AnyNode, AnyOutbox, AnyProtocol, AnyScenario, AnyStep, Value,
@@ -31,7 +33,7 @@ use crate::system::untyped::{
 pub(super) type Key = Vec<u32>;
 
 /// The number of ids between the nodes and the messages of a key.
-pub(super) const SHARED_IDS: usize = 2;
+const SHARED_IDS: usize = 2;
 
 /// The number of the first client among the senders of messages.
 const FIRST_CLIENT: u16 = 256;
@@ -173,6 +175,7 @@ pub(super) enum Obligation {
 
 pub(crate) struct InternedParts<'a> {
     pub(super) scenario: &'a AnyScenario,
+    pub(super) invariant: &'a AnyInvariant,
     pub(super) rules: RecoveryRules,
     /// Whether the timers of an origin keep their order, if it has one.
     pub(super) keeps_order: bool,
@@ -188,6 +191,7 @@ pub(crate) struct InternedParts<'a> {
     pub(super) calls: Vec<(Call, Arc<[RecoveryOutcome]>)>,
     /// By local state and the code of an action: the index in `calls`.
     pub(super) call_indices: PairMap,
+    pub(super) statuses: Statuses,
     pub(super) timings: Timings,
     pub(super) ticking: Option<Ticking>,
     pub(crate) responses: ResponseTables,
@@ -210,12 +214,13 @@ pub(crate) struct InternedParts<'a> {
 impl<'a> InternedParts<'a> {
     pub(super) fn new(
         scenario: &'a AnyScenario,
-        invariant: &AnyInvariant,
+        invariant: &'a AnyInvariant,
         cuts: Cuts,
     ) -> InternedParts<'a> {
         let rules = invariant.recovery_rules().expect("a recovery invariant");
         InternedParts {
             scenario,
+            invariant,
             rules,
             keeps_order: invariant.keeps_order(),
             cuts,
@@ -226,6 +231,7 @@ impl<'a> InternedParts<'a> {
             is_cut: Vec::new(),
             calls: Vec::new(),
             call_indices: PairMap::default(),
+            statuses: Statuses::new(),
             timings: Timings::new(rules),
             responses: ResponseTables::new(scenario, invariant),
             terms: TermTables::default(),
@@ -241,6 +247,39 @@ impl<'a> InternedParts<'a> {
         }
     }
 
+    /// Sets the rules for timers, which makes earlier timings invalid. Returns the limits of a run.
+    pub(super) fn use_model(&mut self, model: TimerModel) -> RecoveryConfig {
+        self.terms.keeps_actual = false;
+        self.terms.take_invalidated();
+        self.timings.set_model(model);
+
+        let mut config = self.rules.config;
+        if model == TimerModel::Exact && !self.rules.is_stability() {
+            // No count limits the short timeouts that pass while a run waits for a long one.
+            let spread = self.timings.spread(self.scenario.has_tcp());
+            let timeouts = spread.saturating_mul(config.timeouts.into());
+            config.timeouts = timeouts.try_into().unwrap_or(u16::MAX);
+        }
+        config
+    }
+
+    /// Returns the cases to check. The one without messages comes first, because it is much
+    /// smaller.
+    pub(super) fn cases(&self) -> &'static [InFlightFate] {
+        if !self.rules.may_lose_all(self.scenario) {
+            &[InFlightFate::Delivered]
+        } else if self.scenario.links == Links::Set {
+            &[InFlightFate::Lost, InFlightFate::Delivered, InFlightFate::Circulating]
+        } else {
+            &[InFlightFate::Lost, InFlightFate::Delivered]
+        }
+    }
+
+    /// Returns an empty set of states.
+    pub(super) fn key_set(&self) -> KeySet {
+        KeySet::new(self.scenario.nodes + SHARED_IDS)
+    }
+
     /// Returns the approximate size of the tables in bytes, excluding the heap memory of values.
     pub(super) fn bytes(&self) -> usize {
         let (node, message) = self.scenario.protocol.sizes();
@@ -248,6 +287,7 @@ impl<'a> InternedParts<'a> {
             + self.messages.len() * (size_of::<InFlight>() + message + 32)
             + self.calls.len() * (size_of::<RecoveryOutcome>() + 96)
             + self.call_indices.bytes()
+            + self.statuses.bytes()
             + self.timings.bytes()
             + self.responses.bytes()
             + self.origins.bytes()

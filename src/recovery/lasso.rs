@@ -44,6 +44,8 @@ pub(crate) struct FailingRun {
     pub(super) had_drops: bool,
     /// The index of the step from which the run repeats forever; `None` if the run ends.
     pub(crate) loop_start: Option<usize>,
+    /// The number of further steps after which its states repeat too.
+    pub(super) closes_after: usize,
     /// The number of steps after which no schedule recovers.
     pub(crate) unrecoverable_at: Option<usize>,
     /// Whether some other schedule is known to recover from the last state.
@@ -52,6 +54,8 @@ pub(crate) struct FailingRun {
     pub(crate) relapses: bool,
     /// Why the invariant does not hold in the last state.
     pub(crate) reason: Reason,
+    /// Whether it is from a file, so that no search of this model has shown `unrecoverable_at`.
+    pub(crate) is_stored: bool,
     /// The run with drift that was found first. Earlier releases reported that one.
     pub(super) replaces: Option<Box<FailingRun>>,
 }
@@ -93,6 +97,7 @@ impl FailingRun {
             loss: if self.dropped > 0 { Loss::Messages(self.dropped) } else { Loss::None },
             ending: Some(ending),
             had_drops: self.had_drops,
+            outdated: None,
             could_recover: self.can_recover && self.loop_start.is_some(),
             replaces: self.replaces.as_ref().map(|run| run.failure(invariant)),
         })
@@ -120,7 +125,7 @@ struct ShortestPaths {
 }
 
 impl ShortestPaths {
-    fn new(graph: &Graph<'_>) -> ShortestPaths {
+    fn new(graph: &Graph<'_, '_>) -> ShortestPaths {
         let count = graph.worlds.len();
         let mut paths = ShortestPaths {
             order: Vec::new(),
@@ -156,7 +161,7 @@ impl ShortestPaths {
     /// Returns the path to a state, continued by a loop from there if `cycle` has one.
     fn lasso(
         &self,
-        graph: &Graph<'_>,
+        graph: &Graph<'_, '_>,
         last: u32,
         cycle: Vec<(u32, Option<(usize, RecoveryAction)>)>,
     ) -> Lasso {
@@ -189,7 +194,7 @@ pub(super) struct Analysis {
 impl Analysis {
     /// Like [`new`](Self::new). But if the loop of the shortest run does not repeat with random samples,
     /// only the loops without any samples count.
-    pub(super) fn confirmed(graph: &mut Graph<'_>) -> Analysis {
+    pub(super) fn confirmed(graph: &mut Graph<'_, '_>) -> Analysis {
         if graph.zero_loop.is_none() {
             let analysis = Analysis::new(graph);
             let lasso = analysis.lasso.as_ref().filter(|_| graph.parts.has_samples);
@@ -198,7 +203,7 @@ impl Analysis {
             };
             let (_, schedule) =
                 lasso.run(graph, &analysis.summary, graph.worlds.key(lasso.worlds[0].0));
-            if !graph.needs_fixed_samples(&schedule) {
+            if !graph.parts.needs_fixed_samples(&schedule) {
                 return analysis;
             }
             graph.zero_loop = Some(first);
@@ -211,7 +216,7 @@ impl Analysis {
         Analysis::new(graph)
     }
 
-    pub(super) fn new(graph: &mut Graph<'_>) -> Analysis {
+    pub(super) fn new(graph: &mut Graph<'_, '_>) -> Analysis {
         let mut summary = LoopSummary::new(graph);
         let mut livelocks = Vec::new();
         let mut undecided = graph.zero_loop.map(|world| (NEEDS_ZERO, world));
@@ -256,7 +261,7 @@ impl Analysis {
 
 /// Returns the failing run with the fewest steps, counting those before faults stop and one round
 /// of its loop. A panic comes before all others.
-fn shortest(graph: &mut Graph<'_>, summary: &LoopSummary, livelocks: &[Vec<u32>]) -> Lasso {
+fn shortest(graph: &mut Graph<'_, '_>, summary: &LoopSummary, livelocks: &[Vec<u32>]) -> Lasso {
     let paths = ShortestPaths::new(graph);
     // A loop is shown from a state in which the predicate is false.
     let failing =
@@ -300,7 +305,7 @@ fn shortest(graph: &mut Graph<'_>, summary: &LoopSummary, livelocks: &[Vec<u32>]
 
 impl Lasso {
     /// Returns a shortest path to a state, and then round a shortest loop if the state is on one.
-    pub(super) fn through(graph: &Graph<'_>, world: u32) -> Option<Lasso> {
+    pub(super) fn through(graph: &Graph<'_, '_>, world: u32) -> Option<Lasso> {
         let paths = ShortestPaths::new(graph);
         let edges = |from: usize| {
             let targets = graph.edges(from as u32).iter().filter_map(|edge| edge.to());
@@ -312,7 +317,7 @@ impl Lasso {
     }
 
     /// Returns its states in normal form.
-    pub(super) fn keys(&self, graph: &Graph<'_>) -> Vec<Key> {
+    pub(super) fn keys(&self, graph: &Graph<'_, '_>) -> Vec<Key> {
         self.worlds.iter().map(|(world, _)| graph.worlds.key(*world)).collect()
     }
 
@@ -322,7 +327,7 @@ impl Lasso {
     }
 
     /// Returns its states that may stand for ones with higher terms.
-    pub(super) fn merged_keys(&self, graph: &Graph<'_>) -> Vec<Key> {
+    pub(super) fn merged_keys(&self, graph: &Graph<'_, '_>) -> Vec<Key> {
         let merged = self.worlds.iter().position(|(world, _)| graph.is_merged[*world as usize]);
         let Some(first) = merged else { return Vec::new() };
         self.keys(graph).split_off(first.min(self.loop_start.unwrap_or(first)))
@@ -331,7 +336,7 @@ impl Lasso {
     /// Returns its steps from `state`, the state in which it starts, with the actual terms.
     pub(super) fn run(
         &self,
-        graph: &mut Graph<'_>,
+        graph: &mut Graph<'_, '_>,
         summary: &LoopSummary,
         mut state: Key,
     ) -> (FailingRun, Schedule) {
@@ -377,6 +382,7 @@ impl Lasso {
         }
         let relapses = self.cycle().any(|world| graph.holds_in(world));
         // The end of the loop may repeat the steps just before it.
+        let mut closes_after = 0;
         while let Some(first) = loop_start
             && !relapses
             && first > 0
@@ -384,11 +390,13 @@ impl Lasso {
         {
             steps.pop();
             loop_start = Some(first - 1);
+            closes_after += 1;
         }
-        let reason = self.panicked.clone().unwrap_or_else(|| graph.reason(&state));
+        let reason = self.panicked.clone().unwrap_or_else(|| graph.parts.reason(&state));
         let run = FailingRun {
             steps,
             loop_start,
+            closes_after,
             unrecoverable_at,
             can_recover,
             relapses,

@@ -173,7 +173,7 @@ struct LookaheadChunk {
 }
 
 impl LookaheadChunk {
-    fn compute(&mut self, graph: &Graph<'_>, states: &[QueuedWorld]) {
+    fn compute(&mut self, graph: &Graph<'_, '_>, states: &[QueuedWorld]) {
         let LookaheadChunk { steps, ranges, key, buffers } = self;
         steps.truncate(0);
         ranges.clear();
@@ -183,7 +183,7 @@ impl LookaheadChunk {
             for state in states {
                 let first = steps.entries.len();
                 graph.worlds.unpack(state.world, key);
-                let is_cached = steps.push_cached(&graph.parts, &graph.worlds, key, buffers);
+                let is_cached = steps.push_cached(graph.parts, &graph.worlds, key, buffers);
                 ranges.push(is_cached.then_some(first..steps.entries.len()));
             }
         });
@@ -202,7 +202,7 @@ pub(super) struct Lookahead {
 impl Lookahead {
     /// Computes the steps from the first states of `batch`, and returns the number of those states.
     /// A single thread takes only one chunk, which is then still in its cache when it is added.
-    pub(super) fn compute(&mut self, graph: &Graph<'_>, batch: &[QueuedWorld]) -> usize {
+    pub(super) fn compute(&mut self, graph: &Graph<'_, '_>, batch: &[QueuedWorld]) -> usize {
         let Batching { threads, is_forced } =
             graph.batching.unwrap_or(Batching { threads: 1, is_forced: false });
         self.chunk_size = if is_forced { FORCED_CHUNK } else { CHUNK };

@@ -39,7 +39,7 @@ pub(super) struct LoopSummary {
 }
 
 impl LoopSummary {
-    pub(super) fn new(graph: &Graph<'_>) -> LoopSummary {
+    pub(super) fn new(graph: &Graph<'_, '_>) -> LoopSummary {
         let mut components: Vec<Component> = Vec::new();
         let recovered =
             Component { recoverability: Recoverability::Recoverable, ..Component::default() };
@@ -107,7 +107,7 @@ impl LoopSummary {
     }
 
     /// Returns the states of a shortest loop through `first` on which a timer fires, `first` first.
-    pub(super) fn timed_loop(&self, graph: &Graph<'_>, first: u32) -> Option<Vec<u32>> {
+    pub(super) fn timed_loop(&self, graph: &Graph<'_, '_>, first: u32) -> Option<Vec<u32>> {
         let own = self.scc[first as usize];
         // A vertex is `2 * state`, plus 1 once a timer has fired.
         let edges = |vertex: usize| {
@@ -125,7 +125,7 @@ impl LoopSummary {
 
 /// Returns the components with loops that remain if only `members`, which are sorted, may be
 /// visited.
-pub(super) fn components_within(graph: &Graph<'_>, members: &[u32]) -> Vec<Vec<u32>> {
+pub(super) fn components_within(graph: &Graph<'_, '_>, members: &[u32]) -> Vec<Vec<u32>> {
     let inner = |world: &u32| -> Vec<Edge> {
         let indices =
             graph.edges(*world).iter().filter_map(|edge| members.binary_search(&edge.to()?).ok());

@@ -3,11 +3,11 @@
 use crate::protocol::adapters::usage::AdapterUse;
 use crate::protocol::{Act, Links, Step};
 use crate::recovery::interned::{InFlightFate, InternedParts};
-use crate::recovery::{FailingRun, Origin, Recovery};
+use crate::recovery::{FailingRun, Origin};
 use crate::system::untyped::{AnyStep, AnyWorld};
 use crate::system::{SearchState, real_loops};
 
-impl Recovery<'_> {
+impl InternedParts<'_> {
     /// Adds the steps that lose messages to a run, and confirms it if machines have keys.
     pub(super) fn with_drops(
         &mut self,
@@ -21,7 +21,7 @@ impl Recovery<'_> {
             Origin::Interned(_) => unreachable!("only proofs start from such a state"),
         };
         let mut drops = self.drops(world, fate);
-        let InternedParts { scenario, cuts, .. } = self.graph.parts;
+        let InternedParts { scenario, cuts, .. } = *self;
         let down = Vec::from_iter(scenario.node_ids().filter(|id| !world.nodes[*id].up));
         let had_drops = run.loop_start.is_some()
             && !down.is_empty()
@@ -32,8 +32,7 @@ impl Recovery<'_> {
         drops.extend(self.losses_to_cuts(world));
         let run = run.after_dropping(drops);
 
-        let parts = &mut self.graph.parts;
-        if parts.usage.has(AdapterUse::MachineKey) {
+        if self.usage.has(AdapterUse::MachineKey) {
             let loop_start = run.loop_start.unwrap_or(run.steps.len());
             real_loops::confirm(
                 scenario,
@@ -41,8 +40,8 @@ impl Recovery<'_> {
                 &run.steps,
                 loop_start,
                 &mut |me, node| {
-                    let id = parts.intern_node(me, node);
-                    parts.node_of(id).1.state.clone()
+                    let id = self.intern_node(me, node);
+                    self.node_of(id).1.state.clone()
                 },
             );
         }
@@ -51,8 +50,8 @@ impl Recovery<'_> {
 
     /// Returns the steps that lose the messages in flight on the links that are cut. A set link
     /// keeps all that were ever sent, so it has no such steps.
-    fn losses_to_cuts(&self, world: &AnyWorld) -> Vec<AnyStep> {
-        let InternedParts { scenario, cuts, .. } = self.graph.parts;
+    pub(super) fn losses_to_cuts(&self, world: &AnyWorld) -> Vec<AnyStep> {
+        let InternedParts { scenario, cuts, .. } = *self;
         let mut drops = Vec::new();
         for (to, mailbox) in scenario.node_ids().zip(&world.mail) {
             let is_live = scenario.restarts_down_nodes() || world.nodes[to].up;
@@ -66,21 +65,20 @@ impl Recovery<'_> {
 
     /// Returns the steps that lose the messages in flight, if `fate` loses them. On set links,
     /// these are the messages whose delivery would have an effect.
-    fn drops(&mut self, world: &AnyWorld, fate: InFlightFate) -> Vec<AnyStep> {
+    pub(super) fn drops(&mut self, world: &AnyWorld, fate: InFlightFate) -> Vec<AnyStep> {
         if fate == InFlightFate::Delivered {
             return Vec::new();
         }
-        let parts = &mut self.graph.parts;
-        let scenario = parts.scenario;
-        let delivered = parts.initial_key(Origin::World(world, None), InFlightFate::Delivered);
-        let kept = parts.initial_key(Origin::World(world, None), fate);
+        let scenario = self.scenario;
+        let delivered = self.initial_key(Origin::World(world, None), InFlightFate::Delivered);
+        let kept = self.initial_key(Origin::World(world, None), fate);
         let mut drops = Vec::new();
         for (to, mailbox) in scenario.node_ids().zip(&world.mail) {
             for envelope in mailbox.envelopes() {
-                let number = parts.intern_message(to, envelope);
+                let number = self.intern_message(to, envelope);
                 let will_restart = !world.nodes[to.index()].up && scenario.restarts_down_nodes();
                 let is_on_set = scenario.links == Links::Set;
-                let is_in = |key| parts.in_flight(key).contains(&number);
+                let is_in = |key| self.in_flight(key).contains(&number);
                 if (is_in(&delivered) || is_on_set && will_restart) && !is_in(&kept) {
                     let from = envelope.from;
                     let message = envelope.message.clone();

@@ -33,10 +33,11 @@
 //! fair loop has any state that has not. It starts with the exact delays.
 //!
 //! - `interned` implements the rules, with `calls` for handlers, `timing` for timers, `reports` for
-//!   the failure detector, `outages` for TCP and `responses` for obligations;
+//!   the failure detector, `outages` for TCP, `responses` for obligations and `statuses` for the predicate;
 //! - `origins` converts the states of the main search; `terms` and `obsolete` merge equivalent ones;
 //! - `ticking` ends the runs of services whose timers have no effect;
-//! - `search` decides which searches a verdict needs, and `drift` whether a run keeps the delays;
+//! - `search` decides which searches a verdict needs, and `drift` whether a run keeps the delays.
+//!   `forced` has the states in which counts have mattered;
 //! - `graph` is one search, `loops` finds its components, and `fairness` classifies their loops;
 //! - `acyclic` is tried first, and proves the common case without storing edges;
 //! - `lookahead` computes steps in batches, and `tables` has the hash tables;
@@ -45,8 +46,9 @@
 //! - `losses` adds the steps that lose messages to such a run;
 //! - `sampling` replaces the search in simulation, and `clock` samples its delays. `extremes` keeps
 //!   them at the ends of their ranges;
-//! - `from_state` checks a single state under each combination of cuts, and `undecided` finds the run
-//!   that leaves one undecided.
+//! - `query` checks a single state, `from_state` does so under each combination of cuts, and `undecided`
+//!   finds the run that leaves one undecided;
+//! - `stored` checks the run of a file, which `followed` takes step by step.
 
 mod acyclic;
 pub(crate) mod calls;
@@ -54,6 +56,8 @@ mod clock;
 mod drift;
 mod extremes;
 mod fairness;
+mod followed;
+mod forced;
 mod from_state;
 mod graph;
 mod growth;
@@ -65,35 +69,33 @@ mod losses;
 mod obsolete;
 mod origins;
 mod outages;
+mod query;
 mod random_loops;
 mod reports;
 mod responses;
 mod sampling;
 mod search;
+mod statuses;
+pub(crate) mod stored;
 mod tables;
 pub(crate) mod terms;
 mod ticking;
 mod timing;
 mod undecided;
 
-use crate::protocol::Links;
-use crate::protocol::adapters::usage::AdapterUse;
-use crate::protocol::cuts::Cuts;
-use crate::recovery::drift::Schedule;
-use crate::recovery::extremes::{Extremes, has_extremes, sample_extremes};
-use crate::recovery::graph::{Graph, RecoveryStatus};
-use crate::recovery::interned::{InFlightFate, InternedParts, Key};
-use crate::recovery::lasso::{Analysis, Lasso};
-use crate::recovery::loops::Recoverability;
-use crate::recovery::sampling::{HandlerSamples, Sample, sample};
+use crate::recovery::acyclic::longest_recovery;
+use crate::recovery::interned::{InternedParts, Key};
+use crate::recovery::lasso::Analysis;
+use crate::recovery::search::{Analysed, Pass, Search, Searched, obstacle};
+use crate::recovery::statuses::RecoveryStatus;
 use crate::recovery::timing::TimerModel;
-use crate::system::untyped::{AnyInvariant, AnyScenario};
 use crate::util::errors::Stopped;
 
 pub(crate) use from_state::{Undecided, sample_failure};
 pub(crate) use lasso::FailingRun;
 pub(crate) use lookahead::Batching;
 pub(crate) use origins::Origin;
+pub(crate) use query::Query;
 pub(crate) use undecided::UndecidedTrace;
 
 /// The state limit of a search that has a single origin.
@@ -120,8 +122,9 @@ const FEW_STATES: usize = 1 << 10;
 pub(crate) enum RecoveryResult {
     /// Every run does, within this many timeouts.
     Within(u32),
-    /// Some run does not if faults stop in the state of this number.
-    Fails(usize),
+    /// Some run does not if faults stop in the state with the number `origin`. One fails soonest from
+    /// `nearest`, however long the path to that is.
+    Fails { origin: usize, nearest: usize },
     /// A run from the state of this number neither recovers nor is a counterexample.
     Undecided { origin: usize, reason: String },
     /// The search could not finish, for this reason.
@@ -144,36 +147,10 @@ pub(crate) type OriginVisitor<'s> = dyn FnMut((usize, u32), Origin<'_>) -> Resul
 /// Visits the states in which faults stop, by increasing depth.
 pub(crate) type Origins<'o> = dyn Fn(&mut OriginVisitor<'_>) -> Result<(), Stopped> + 'o;
 
-/// The result of a search from one state.
-enum OriginResult {
-    Recovers,
-    Fails {
-        run: FailingRun,
-        /// Whether no schedule recovers from that state.
-        is_unrecoverable: bool,
-    },
-    /// The search has ended without an answer. Holds a run that shows why, and its states.
-    Undecided(Option<(FailingRun, Vec<Key>)>),
-}
-
-/// The most serious result of some sampled schedules.
-struct Sampled {
-    outcome: Sample,
-    /// What has happened to the messages in flight before that schedule.
-    fate: InFlightFate,
-    /// The values that handlers have sampled in it.
-    samples: HandlerSamples,
-    /// Whether another schedule has failed, but may have needed drift.
-    has_drifted: bool,
-    /// The delays that were not random in that schedule.
-    extremes: Extremes,
-}
-
-/// The search for runs that do not recover.
+/// The check of all states of a main search. Its searches share their handler calls.
 pub(crate) struct Recovery<'a> {
-    graph: Graph<'a>,
-    /// The first run of the last search that prevents a proof, and why it does.
-    undecided: Option<(Lasso, String)>,
+    parts: InternedParts<'a>,
+    batching: Batching,
     /// Whether a pass relies on the merging of terms, because they grow forever.
     pub(crate) shifts_terms: bool,
     /// Whether overtake counts have ruled out runs, which may take more timeouts than the others.
@@ -181,349 +158,107 @@ pub(crate) struct Recovery<'a> {
 }
 
 impl<'a> Recovery<'a> {
-    pub(crate) fn new(
-        scenario: &'a AnyScenario,
-        invariant: &'a AnyInvariant,
-        cuts: Cuts,
-    ) -> Recovery<'a> {
-        Recovery {
-            graph: Graph::new(scenario, invariant, cuts),
-            undecided: None,
-            shifts_terms: false,
-            has_longer_runs: false,
-        }
+    pub(crate) fn new(query: Query<'a>, batching: Batching) -> Recovery<'a> {
+        Recovery { parts: query.tables(), batching, shifts_terms: false, has_longer_runs: false }
     }
 
-    /// Lets a large search expand its states in batches, on several threads.
-    pub(crate) fn in_batches(mut self, batching: Batching) -> Recovery<'a> {
-        self.graph.batching = Some(batching);
-        self
-    }
-
-    /// Discards the states and tables of earlier searches.
-    fn clear_graph(&mut self) {
-        self.graph = self.graph.empty_like();
-    }
-
-    /// Returns the state limit of a search that is only useful if states repeat.
-    fn limit_for_loops(&self, usual: usize) -> usize {
-        let usage = self.graph.parts.scenario.protocol.usage();
-        if usage.has(AdapterUse::History) { HISTORY_STATES } else { usual }
-    }
-
-    /// Returns the cases to check. The one without messages comes first, because it is much
-    /// smaller.
-    fn cases(&self) -> &'static [InFlightFate] {
-        let InternedParts { rules, scenario, .. } = self.graph.parts;
-        if !rules.may_lose_all(scenario) {
-            &[InFlightFate::Delivered]
-        } else if scenario.links == Links::Set {
-            &[InFlightFate::Lost, InFlightFate::Delivered, InFlightFate::Circulating]
-        } else {
-            &[InFlightFate::Lost, InFlightFate::Delivered]
-        }
-    }
-
-    /// After the answer [`Fails`](RecoveryResult::Fails), returns the origin from which a run fails
-    /// soonest, however long the path to it is.
-    pub(crate) fn nearest_origin(&mut self) -> Option<usize> {
-        self.graph.origins.iter_mut().for_each(|origin| origin.depth = 0);
-        Analysis::new(&mut self.graph).lasso.map(|lasso| lasso.start)
-    }
-
-    /// Searches from one state, and again with exact delays if the run that it finds may need drift.
-    ///
-    /// # Errors
-    /// A search has exceeded `max` states, or could not finish for another reason.
-    fn search_from(
+    /// Decides whether the system recovers from all origins, which stand for `main_states` states.
+    pub(crate) fn check(
         &mut self,
-        cases: &[InFlightFate],
-        origin: Origin<'_>,
-        max: usize,
-    ) -> Result<OriginResult, Undecided> {
-        let model = TimerModel::first(self.graph.parts.rules);
-        let (first, schedule) = self.search_once_from(model, cases, origin, max)?;
-        let is_suspect = match first {
-            OriginResult::Recovers => false,
-            OriginResult::Fails { .. } => self.may_need_drift(&schedule, origin, max),
-            OriginResult::Undecided(_) => {
-                self.has_ignored_drift()
-                    && (self.graph.zero_loop.is_some()
-                        || self.first_early_timeout(&schedule, origin).is_some())
+        main_states: usize,
+        origins: &Origins<'_>,
+        limit: &mut RecoveryLimit<'_>,
+    ) -> RecoveryResult {
+        let Recovery { parts, batching, shifts_terms, has_longer_runs } = self;
+        let (cases, model) = (parts.cases(), TimerModel::first(parts.rules));
+        parts.origins.are_exhaustive = true;
+
+        // Tests that force batches compare the graph with the fast path.
+        let mut fast = None;
+        if !batching.is_forced && !parts.rules.is_stability() {
+            // The proofs of reductions cover every call in the tables, so a failed attempt leaves none.
+            let mut tables = InternedParts::new(parts.scenario, parts.invariant, parts.cuts);
+            tables.obsolete.are_flushed = parts.obsolete.are_flushed;
+            tables.origins.are_exhaustive = true;
+            match longest_recovery(&mut tables, model, cases, main_states, origins, limit) {
+                Ok(Some(longest)) => (*parts, fast) = (tables, Some(longest)),
+                Ok(None) => {}
+                Err(Stopped(reason)) => return RecoveryResult::Unknown(reason),
             }
-        };
-        if !is_suspect {
-            return Ok(first);
         }
 
-        let exact = self.search_once_from(TimerModel::Exact, cases, origin, max).map(|it| it.0);
-        match (first, exact) {
-            (OriginResult::Fails { run, .. }, Ok(mut exact)) => {
-                if let OriginResult::Fails { run: real, .. } = &mut exact {
-                    real.replaces = Some(Box::new(run));
-                }
-                Ok(exact)
+        let mut search = Search { cases, origins, limit, batching: Some(*batching) };
+        let searched = match fast {
+            Some((timeouts, forced)) => {
+                search.confirm_with_delays(Pass { parts, timeouts, forced, shifts_terms: false })
             }
-            // With exact delays, an undecided run would be much longer.
-            (first @ OriginResult::Undecided(_), Ok(OriginResult::Undecided(_)) | Err(_)) => {
-                Ok(first)
-            }
-            (_, exact) => exact,
+            None => search.run(parts, model),
+        };
+        if let Ok(Searched::Passes(pass)) = &searched {
+            (*shifts_terms, *has_longer_runs) = (pass.shifts_terms, !pass.forced.is_empty());
         }
+        RecoveryResult::of(searched)
     }
 
-    /// Searches with one model of timers, and again if a claim that a message is obsolete proves false.
-    /// Also returns the schedule of the run in the result.
-    fn search_once_from(
+    /// Like [`check`](Self::check), but only for the runs in which timers keep their delays.
+    pub(crate) fn check_with_delays(
         &mut self,
-        model: TimerModel,
-        cases: &[InFlightFate],
-        origin: Origin<'_>,
-        max: usize,
-    ) -> Result<(OriginResult, Schedule), Undecided> {
-        let limit = &mut |size: RecoverySize| (size.states > max).then(String::new);
-        loop {
-            let searched = self.search(model, cases, &|visit| visit((0, 0), origin), limit);
-            let (fate, analysis) = searched.map_err(|_| Undecided)?;
-            if analysis.lasso.is_none() && !self.flushed_soundly() {
-                continue;
-            }
-
-            let undecided = self.undecided.take().map(|(lasso, _)| lasso);
-            let Some(lasso) = analysis.lasso.as_ref().or(undecided.as_ref()) else {
-                let result = match self.passes(&analysis) {
-                    true => OriginResult::Recovers,
-                    false => OriginResult::Undecided(None),
-                };
-                return Ok((result, Schedule::default()));
-            };
-
-            let first = self.graph.parts.initial_key(origin, fate);
-            let (run, schedule) = lasso.run(&mut self.graph, &analysis.summary, first);
-            let result = if analysis.lasso.is_some() {
-                let is_unrecoverable =
-                    analysis.summary.recoverability(0) == Recoverability::Unrecoverable;
-                OriginResult::Fails { run: self.with_drops(run, origin, fate), is_unrecoverable }
-            } else {
-                OriginResult::Undecided(Some((run, lasso.keys(&self.graph))))
-            };
-            return Ok((result, schedule));
-        }
-    }
-
-    /// Returns a short run that does not recover if faults stop in this state. Where there are too
-    /// many states to try all runs, it may be a sampled one.
-    fn failing_run(&mut self, origin: Origin<'_>) -> Option<FailingRun> {
-        self.failing_run_within(origin, SHORTENING_STATES).unwrap_or_else(|Undecided| {
-            self.clear_graph();
-            self.failing_run_within(origin, MAX_STATES).ok()?
-        })
-    }
-
-    /// Returns a failing run from a search of about `max` states, or else from sampled schedules.
-    ///
-    /// # Errors
-    /// The search has not ended, and no sampled schedule fails.
-    fn failing_run_within(
-        &mut self,
-        origin: Origin<'_>,
-        max: usize,
-    ) -> Result<Option<FailingRun>, Undecided> {
-        let (has_ended, is_decided) = match self.search_from(self.cases(), origin, max) {
-            Ok(OriginResult::Fails { run, .. }) => return Ok(Some(run)),
-            Ok(OriginResult::Recovers) => (true, true),
-            Ok(OriginResult::Undecided(_)) => (true, false),
-            Err(Undecided) => (false, false),
-        };
-
-        if !is_decided && let Some(run) = self.sampled_failure(origin) {
-            return Ok(Some(run));
-        }
-
-        // The schedules depend on the ids in the tables. Empty tables give those of a simulation.
-        if !is_decided || self.graph.parts.has_samples {
-            self.clear_graph();
-            if let Some(run) = self.sampled_failure(origin) {
-                return Ok(Some(run));
-            }
-        }
-
-        if has_ended { Ok(None) } else { Err(Undecided) }
-    }
-
-    /// Samples schedules from a state, and returns the most serious result. If overtake counts, drift or
-    /// the samples of handlers matter in them, more follow, with exact delays and random samples. If all
-    /// recover, some with extreme delays follow.
-    fn sample(&mut self, cases: &[InFlightFate], origin: Origin<'_>) -> Sampled {
-        let mut result = Sampled {
-            outcome: Sample::Recovers,
-            fate: cases[0],
-            samples: HandlerSamples::Zero,
-            has_drifted: false,
-            extremes: Extremes::default(),
-        };
-        let mut drifting = None;
-        let first_model = TimerModel::first(self.graph.parts.rules);
-        for (model, samples) in
-            [(first_model, HandlerSamples::Zero), (TimerModel::Exact, HandlerSamples::Random)]
-        {
-            self.graph.restart(model);
-            for &fate in cases {
-                let first = self.graph.parts.initial_key(origin, fate);
-                if self.graph.parts.origins.is_redundant(fate) {
-                    continue;
-                }
-                match sample(&mut self.graph, &first, samples) {
-                    Sample::Recovers => {}
-                    outcome @ Sample::CutOff(..) => {
-                        result = Sampled { outcome, fate, samples, ..result }
-                    }
-                    Sample::Fails(run, schedule) => {
-                        let run = self.with_drops(run, origin, fate);
-                        if self.may_need_drift(&schedule, origin, DRIFT_STATES) {
-                            (drifting, result.has_drifted) = (Some(Box::new(run)), true);
-                            break;
-                        }
-                        let run = FailingRun { replaces: drifting, ..run };
-                        return Sampled {
-                            outcome: Sample::Fails(run, schedule),
-                            fate,
-                            samples,
-                            ..result
-                        };
-                    }
-                }
-            }
-
-            // After a schedule that was cut off, a search tries the delays.
-            let needs_delays = (self.graph.forced.len() > 0 || result.has_drifted)
-                && matches!(result.outcome, Sample::Recovers);
-            if !needs_delays && !self.graph.parts.has_samples {
-                break;
-            }
-        }
-
-        if matches!(result.outcome, Sample::Recovers)
-            && let Some((mut outcome, extremes)) = self.sample_extremes(result.fate, origin)
-        {
-            if let Sample::Fails(run, schedule) = outcome {
-                let run = self.with_drops(run, origin, result.fate);
-                outcome = Sample::Fails(FailingRun { replaces: drifting, ..run }, schedule);
-            }
-            return Sampled { outcome, samples: HandlerSamples::Random, extremes, ..result };
-        }
+        origins: &Origins<'_>,
+        limit: &mut RecoveryLimit<'_>,
+    ) -> RecoveryResult {
+        let (cases, batching) = (self.parts.cases(), Some(self.batching));
+        let searched =
+            Search { cases, origins, limit, batching }.run(&mut self.parts, TimerModel::Exact);
+        let result = RecoveryResult::of(searched);
+        // An unfair loop leaves no bound on the timeouts.
+        self.has_longer_runs = self.parts.has_deferred() || self.parts.may_starve();
         result
     }
 
-    /// Returns a schedule that does not recover because of its extreme delays.
-    fn sample_extremes(
-        &mut self,
-        fate: InFlightFate,
-        origin: Origin<'_>,
-    ) -> Option<(Sample, Extremes)> {
-        // A file of format 1 must show the run that its release has found.
-        if self.graph.invariant.has_former_rules
-            || !self.graph.parts.scenario.has_model_timers()
-            || !self.graph.parts.timings.has_set(has_extremes)
-        {
-            return None;
-        }
-
-        self.graph.restart(TimerModel::Exact);
-        let first = self.graph.parts.initial_key(origin, fate);
-        sample_extremes(&mut self.graph, &first)
-    }
-
-    /// Returns whether a schedule fails only once it has exact delays and random samples.
-    fn fails_with_samples(&mut self, origin: Origin<'_>) -> bool {
-        let Sampled { outcome, samples, .. } = self.sample(self.cases(), origin);
-        matches!(outcome, Sample::Fails(..)) && samples == HandlerSamples::Random
-    }
-
-    fn sampled_failure(&mut self, origin: Origin<'_>) -> Option<FailingRun> {
-        match self.sample(self.cases(), origin).outcome {
-            Sample::Fails(run, _) => Some(run),
-            Sample::Recovers | Sample::CutOff(..) => None,
-        }
-    }
-
-    /// Like [`Self::failing_run`], but searches only if a sampled schedule does not recover. If one
-    /// fails, the search for a shorter one ends after about `max` states.
-    ///
-    /// # Errors
-    /// Fails if a sampled schedule was cut off and the search was inconclusive.
-    fn sample_failure(
-        &mut self,
-        origin: Origin<'_>,
-        max: usize,
-    ) -> Result<Option<FailingRun>, Undecided> {
-        let Sampled { outcome, samples, has_drifted, .. } = self.sample(self.cases(), origin);
-        let is_beyond_search = samples == HandlerSamples::Random && self.graph.parts.has_samples;
-
-        // The result must be the one that a replay finds, which starts with empty tables.
-        if has_drifted || !matches!(outcome, Sample::Recovers) {
-            self.clear_graph();
-        }
-
-        match outcome {
-            // The delays may allow such a run too, but only just.
-            Sample::Recovers if has_drifted => {
-                if !matches!(
-                    self.search_from(self.cases(), origin, FEW_STATES),
-                    Ok(OriginResult::Fails { .. })
-                ) {
-                    return Ok(None);
-                }
-                self.clear_graph();
-                self.failing_run_within(origin, max)
-            }
-            Sample::Recovers => Ok(None),
-            Sample::Fails(..) => self.failing_run_within(origin, max)?.map(Some).ok_or(Undecided),
-            Sample::CutOff(..) => {
-                match self.search_from(self.cases(), origin, self.limit_for_loops(CUT_OFF_STATES)) {
-                    Ok(OriginResult::Fails { .. }) => {
-                        self.clear_graph();
-                        self.failing_run(origin).map(Some).ok_or(Undecided)
-                    }
-                    Ok(OriginResult::Recovers) if !is_beyond_search => Ok(None),
-                    Ok(_) | Err(_) => Err(Undecided),
-                }
-            }
-        }
-    }
-
-    /// Proves that the messages which were delivered at once could have had no effect later. If
-    /// that fails, returns false and prepares a search that delivers them in every order.
-    pub(crate) fn flushed_soundly(&mut self) -> bool {
-        let parts = &mut self.graph.parts;
-        let flushed: Vec<u32> = parts.flushed().into_iter().map(|(_, message)| message).collect();
-        let is_sound = flushed.is_empty() || parts.verify_obsolete(&flushed).is_ok();
-        if !is_sound {
-            self.clear_graph();
-            self.graph.parts.obsolete.are_flushed = false;
-        }
-        is_sound
-    }
-
-    /// Returns the nodes, messages and handler calls of the search.
+    /// Returns the nodes, messages and handler calls of the searches.
     pub(crate) fn parts(&mut self) -> &mut InternedParts<'a> {
-        &mut self.graph.parts
+        &mut self.parts
     }
 
     /// Returns each tuple of nodes in which the invariant was evaluated, with the result.
     pub(crate) fn statuses(&self) -> impl Iterator<Item = (Key, RecoveryStatus)> {
-        let reads_nodes = self.graph.parts.responses.monitor.is_none();
-        let results = (0..).zip(&self.graph.results).filter(move |_| reads_nodes);
-        results.map(|(number, (status, _))| (self.graph.inputs.key(number), *status))
+        let reads_nodes = self.parts.responses.monitor.is_none();
+        self.parts.statuses.iter().filter(move |_| reads_nodes)
     }
 
     /// Whether the invariant was false in any state.
     pub(crate) fn has_pending_state(&self) -> bool {
-        self.graph.results.iter().any(|(status, _)| *status != RecoveryStatus::Recovered)
+        self.parts.statuses.iter().any(|(_, status)| status != RecoveryStatus::Recovered)
     }
 
     /// Evaluates the invariant for the nodes with these ids.
     pub(crate) fn status(&self, nodes: &[u32]) -> RecoveryStatus {
-        self.graph.status(nodes)
+        self.parts.status(nodes)
+    }
+}
+
+impl RecoveryResult {
+    fn of(searched: Result<Searched<'_, '_>, Stopped>) -> RecoveryResult {
+        let Analysed { mut graph, analysis, undecided, .. } = match searched {
+            Ok(Searched::Passes(pass)) => return RecoveryResult::Within(pass.timeouts),
+            Ok(Searched::Objects(analysed)) => *analysed,
+            Err(Stopped(reason)) => return RecoveryResult::Unknown(reason),
+        };
+        match (&analysis.lasso, undecided) {
+            (Some(lasso), _) => {
+                let origin = lasso.start;
+                drop(analysis);
+                graph.origins.iter_mut().for_each(|origin| origin.depth = 0);
+                let nearest = Analysis::new(&mut graph).lasso.map_or(origin, |lasso| lasso.start);
+                RecoveryResult::Fails { origin, nearest }
+            }
+            (None, Some((lasso, reason))) => {
+                RecoveryResult::Undecided { origin: lasso.start, reason }
+            }
+            (None, None) => {
+                let (reason, _) = obstacle(&graph, &analysis).expect("the search has objected");
+                RecoveryResult::Unknown(reason)
+            }
+        }
     }
 }

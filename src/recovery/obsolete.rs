@@ -122,6 +122,18 @@ impl InternedParts<'_> {
             .collect()
     }
 
+    /// Proves that the messages which were delivered at once could have had no effect later. If
+    /// that fails, returns false, and replaces the tables with ones that deliver them in every order.
+    pub(crate) fn flushed_soundly(&mut self) -> bool {
+        let flushed: Vec<u32> = self.flushed().into_iter().map(|(_, message)| message).collect();
+        let is_sound = flushed.is_empty() || self.verify_obsolete(&flushed).is_ok();
+        if !is_sound {
+            *self = InternedParts::new(self.scenario, self.invariant, self.cuts);
+            self.obsolete.are_flushed = false;
+        }
+        is_sound
+    }
+
     /// Proves that, in every local state of the search, each of these messages has no effect if it
     /// is claimed obsolete, and that every handler call keeps the claim.
     ///

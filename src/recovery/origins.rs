@@ -7,6 +7,7 @@ use std::ops::Range;
 use crate::protocol::connections::Outage;
 use crate::protocol::{Links, NodeId, TimerOrder};
 use crate::recovery::interned::{InFlightFate, InternedParts, Key, RecoveryAction};
+use crate::recovery::statuses::RecoveryStatus;
 use crate::recovery::tables::PairMap;
 use crate::recovery::timing::{NO_TIMERS, TimerChange, TimerSource};
 use crate::scenario::NodeBits;
@@ -111,9 +112,27 @@ impl InternedParts<'_> {
         key
     }
 
+    /// Returns whether runs must be followed from an origin. If so, `key` is the state in which
+    /// they start.
+    pub(super) fn origin_key(
+        &mut self,
+        origin: Origin<'_>,
+        fate: InFlightFate,
+        key: &mut Key,
+    ) -> bool {
+        if !self.begin_key(origin, key)
+            || !self.rules.is_stability() && self.cached_status(key) == RecoveryStatus::Recovered
+        {
+            return false;
+        }
+        self.complete_key(origin, fate, key);
+        self.flush(key, |_, _| true);
+        true
+    }
+
     /// Replaces `key` with what the invariant may read of an origin: its nodes and obligations. Returns
     /// whether the case applies to it, and the cuts leave a majority of its nodes connected.
-    pub(super) fn begin_key(&mut self, origin: Origin<'_>, key: &mut Key) -> bool {
+    fn begin_key(&mut self, origin: Origin<'_>, key: &mut Key) -> bool {
         self.intern_origin(origin, key);
         let up = key[..self.scenario.nodes].iter().map(|id| self.node_of(*id).1.up);
         if self.scenario.is_case_of_staying_down() && !self.scenario.is_case_for(NodeBits::down(up))
@@ -160,7 +179,7 @@ impl InternedParts<'_> {
     }
 
     /// Adds the timing and the messages to the result of [`begin_key`](Self::begin_key).
-    pub(super) fn complete_key(&mut self, origin: Origin<'_>, fate: InFlightFate, key: &mut Key) {
+    fn complete_key(&mut self, origin: Origin<'_>, fate: InFlightFate, key: &mut Key) {
         if self.scenario.has_tcp() && !matches!(origin, Origin::Interned(_)) {
             let mut messages = Vec::new();
             self.add_messages(origin, &mut messages);

@@ -12,8 +12,8 @@ use splitbrain_invariants::interrupt;
 use crate::protocol::{Act, Chooser};
 use crate::recovery::Origin;
 use crate::recovery::drift::Schedule;
-use crate::recovery::graph::{Graph, RecoveryStatus};
 use crate::recovery::interned::{InternedParts, Key, NodeAction, WorldStep};
+use crate::recovery::statuses::RecoveryStatus;
 use crate::recovery::timing::TimerModel;
 use crate::system::untyped::AnyStep;
 use crate::util::random::{Purpose, below, stream};
@@ -32,29 +32,29 @@ pub(super) const NEEDS_ZERO: &str = "a run loops while Outbox::sample returns 0,
     search, but not with random values; simulate the scenario, or let a timer's range of delays \
     break the tie";
 
-impl Graph<'_> {
+impl InternedParts<'_> {
     /// Whether `run` loops, but recovers once the samples in its loop are random.
     pub(super) fn needs_fixed_samples(&mut self, run: &Schedule) -> bool {
         if self.invariant.has_former_rules {
             return false;
         }
-        let Some((first, cycle)) = run.sampling_loop(&self.parts) else { return false };
+        let Some((first, cycle)) = run.sampling_loop(self) else { return false };
 
         // A sample may decide a delay, which overtake counts hardly see.
-        let timings = &mut self.parts.timings;
+        let timings = &mut self.timings;
         let model = if self.invariant.despite_drift { timings.model() } else { TimerModel::Exact };
         let suspended = timings.suspend(model);
         let mut key = first.clone();
-        key[self.parts.timing_index()] = self.parts.initial_timing(first, Origin::Interned(first));
+        key[self.timing_index()] = self.initial_timing(first, Origin::Interned(first));
         let recovers = self.recovers_from_loop(key, Guide::new(cycle));
-        self.parts.timings.resume(suspended);
+        self.timings.resume(suspended);
         recovers
     }
 
     fn recovers_from_loop(&mut self, mut key: Key, mut guide: Guide) -> bool {
         let length = guide.cycle.len();
         let steps = (ROUNDS * length).min(MAX_STEPS).max(MIN_ROUNDS * length);
-        let required = if self.parts.rules.is_stability() { steps / STABLE_PART } else { 1 };
+        let required = if self.rules.is_stability() { steps / STABLE_PART } else { 1 };
         let mut rng = stream(SEED, 0, Purpose::Run);
 
         // The number of states in a row that have recovered.
@@ -66,17 +66,17 @@ impl Graph<'_> {
                 RecoveryStatus::Pending => 0,
                 RecoveryStatus::Panics => return false,
             };
-            let actions = self.parts.actions(&key);
+            let actions = self.actions(&key);
             if streak >= required || actions.is_empty() {
                 return streak > 0;
             }
 
-            let (action, choices) = guide.next(&self.parts, &key, &actions, count, &mut rng);
-            let (step, next) = self.parts.take_with_samples(&key, action, choices, &mut rng);
+            let (action, choices) = guide.next(self, &key, &actions, count, &mut rng);
+            let (step, next) = self.take_with_samples(&key, action, choices, &mut rng);
             if step.panicked.is_some() {
                 return false;
             }
-            key = self.parts.normal(&next).unwrap_or(next);
+            key = self.normal(&next).unwrap_or(next);
         }
         false
     }

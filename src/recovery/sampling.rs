@@ -10,11 +10,13 @@ use crate::protocol::adapters::usage::AdapterUse;
 use crate::recovery::clock::SampledClock;
 use crate::recovery::drift::Schedule;
 use crate::recovery::extremes::ExtremeDelays;
-use crate::recovery::graph::{Graph, RecoveryStatus};
+use crate::recovery::forced::ForcedStates;
 use crate::recovery::interned::{InternedParts, Key, NodeAction, WorldStep};
 use crate::recovery::lasso::FailingRun;
+use crate::recovery::statuses::RecoveryStatus;
 use crate::recovery::timing::{TimerModel, UNTRACKED};
 use crate::scenario::Reason;
+use crate::scenario::recovery::RecoveryConfig;
 use crate::system::untyped::{AnyState, AnyStep};
 use crate::util::random::{Purpose, below, stream};
 
@@ -39,26 +41,45 @@ pub(super) enum HandlerSamples {
     Random,
 }
 
+/// What the schedules under one model of timers share.
+pub(super) struct Sampler<'g, 'a> {
+    pub(super) parts: &'g mut InternedParts<'a>,
+    /// The limits of a run.
+    config: RecoveryConfig,
+    pub(super) forced: ForcedStates,
+}
+
+impl<'g, 'a> Sampler<'g, 'a> {
+    pub(super) fn new(parts: &'g mut InternedParts<'a>, model: TimerModel) -> Self {
+        Sampler { config: parts.use_model(model), forced: ForcedStates::new(parts), parts }
+    }
+}
+
 /// Samples schedules from a state, and returns the most serious result.
-pub(super) fn sample(graph: &mut Graph<'_>, first: &Key, samples: HandlerSamples) -> Sample {
+pub(super) fn sample(
+    sampler: &mut Sampler<'_, '_>,
+    first: &Key,
+    samples: HandlerSamples,
+) -> Sample {
     let mut result = Sample::Recovers;
-    if !graph.parts.rules.is_stability() && graph.cached_status(first) == RecoveryStatus::Recovered
+    if !sampler.parts.rules.is_stability()
+        && sampler.parts.cached_status(first) == RecoveryStatus::Recovered
     {
         return result;
     }
 
     for run in 0..SAMPLES {
         // Zones are costly, and only needed to find the loop of a schedule that does not pass.
-        if graph.parts.timings.model() == TimerModel::Exact
-            && matches!(sample_one(graph, first, run, samples, None, false), Sample::Recovers)
+        if sampler.parts.timings.model() == TimerModel::Exact
+            && matches!(sample_one(sampler, first, run, samples, None, false), Sample::Recovers)
         {
             continue;
         }
-        let sampled = sample_with_loops(graph, first, run, samples, None);
+        let sampled = sample_with_loops(sampler, first, run, samples, None);
         match sampled {
             Sample::Recovers => {}
             // Waiting for a long delay takes many steps, and a search follows in any case.
-            Sample::CutOff(..) if !only_confirms(graph) => result = sampled,
+            Sample::CutOff(..) if !only_confirms(sampler) => result = sampled,
             Sample::CutOff(..) | Sample::Fails(..) => return sampled,
         }
     }
@@ -66,21 +87,21 @@ pub(super) fn sample(graph: &mut Graph<'_>, first: &Key, samples: HandlerSamples
 }
 
 /// Whether the schedules follow exact delays for `recovers` or `responds`.
-fn only_confirms(graph: &Graph<'_>) -> bool {
-    graph.parts.timings.model() != TimerModel::first(graph.parts.rules)
+fn only_confirms(sampler: &Sampler<'_, '_>) -> bool {
+    sampler.parts.timings.model() != TimerModel::first(sampler.parts.rules)
 }
 
 /// Like [`sample_one`], and ends at a loop that does not recover.
 pub(super) fn sample_with_loops(
-    graph: &mut Graph<'_>,
+    sampler: &mut Sampler<'_, '_>,
     first: &Key,
     run: u64,
     samples: HandlerSamples,
     mut extremes: Option<&mut ExtremeDelays>,
 ) -> Sample {
     loop {
-        let sampled = sample_one(graph, first, run, samples, extremes.as_deref_mut(), true);
-        if !graph.parts.terms.take_invalidated() {
+        let sampled = sample_one(sampler, first, run, samples, extremes.as_deref_mut(), true);
+        if !sampler.parts.terms.take_invalidated() {
             return sampled;
         }
     }
@@ -89,55 +110,55 @@ pub(super) fn sample_with_loops(
 /// Samples schedule number `run` from the state `first`. Its delays are random, unless `extremes`
 /// chooses them.
 pub(super) fn sample_one(
-    graph: &mut Graph<'_>,
+    sampler: &mut Sampler<'_, '_>,
     first: &Key,
     run: u64,
     samples: HandlerSamples,
     mut extremes: Option<&mut ExtremeDelays>,
     finds_loops: bool,
 ) -> Sample {
-    let mut walk = Walk::new(graph, first, run, finds_loops);
-    let mut live = vec![None; graph.parts.scenario.nodes];
+    let mut walk = Walk::new(sampler, first, run, finds_loops);
+    let mut live = vec![None; sampler.parts.scenario.nodes];
     loop {
         interrupt::poll();
-        let status = graph.cached_status(&walk.current);
+        let status = sampler.parts.cached_status(&walk.current);
         match status {
-            RecoveryStatus::Recovered if !graph.parts.rules.is_stability() => {
+            RecoveryStatus::Recovered if !sampler.parts.rules.is_stability() => {
                 return Sample::Recovers;
             }
             RecoveryStatus::Recovered => walk.past.held = Some(walk.steps.len()),
             RecoveryStatus::Pending => {
                 walk.past.failed = Some((walk.steps.len(), walk.schedule.len()));
             }
-            RecoveryStatus::Panics => return walk.fail_here(graph),
+            RecoveryStatus::Panics => return walk.fail_here(sampler),
         }
         let holds = status == RecoveryStatus::Recovered;
         // Random delays have recovered, and short ones may only need more steps for the same time.
         if extremes.is_some() && walk.clock.as_ref().is_some_and(|it| it.is_stuck(walk.max_steps)) {
             return Sample::Recovers;
         }
-        if walk.is_cut_off(graph, holds) {
-            let run = failing_run(walk.steps, graph.reason(&walk.current));
+        if walk.is_cut_off(sampler, holds) {
+            let run = failing_run(walk.steps, sampler.parts.reason(&walk.current));
             return Sample::CutOff(run, walk.schedule.states_from(0));
         }
 
-        let Offer { mut actions, repeats, only_repeats } = walk.offer(graph);
+        let Offer { mut actions, repeats, only_repeats } = walk.offer(sampler);
         if walk.clock.as_mut().is_some_and(|clock| clock.advance(holds, &mut actions)) {
             return Sample::Recovers;
         }
         if actions.is_empty() {
-            return walk.fail_here(graph);
+            return walk.fail_here(sampler);
         }
 
         let action = actions[below(&mut walk.rng, actions.len() as u64) as usize];
-        if graph.parts.has_deferred() {
+        if sampler.parts.has_deferred() {
             walk.past.record_skipped(&actions, action, walk.steps.len());
         }
         let live = &mut live[action.0];
         let (step, next, is_random) =
-            take(&mut graph.parts, &walk.current, action, samples, live, &mut walk.rng);
+            take(sampler.parts, &walk.current, action, samples, live, &mut walk.rng);
         if step.fires() {
-            graph.record_forced(&walk.current);
+            sampler.forced.record(sampler.parts, &walk.current);
         }
 
         // A loop without a timeout may be unfair.
@@ -145,16 +166,16 @@ pub(super) fn sample_one(
         walk.timeouts += usize::from(has_waited);
         if has_waited
             && finds_loops
-            && let Some(found) = walk.visit(graph)
+            && let Some(found) = walk.visit(sampler)
         {
-            return walk.end_in_loop(graph, found);
+            return walk.end_in_loop(sampler, found);
         }
 
         if has_waited || !repeats.is_empty() {
             walk.past.record_reports(&repeats, action, walk.steps.len());
         }
-        walk.set_timers(&graph.parts, &step, &next, extremes.as_deref_mut());
-        walk.advance(graph, &step, next, is_random);
+        walk.set_timers(sampler.parts, &step, &next, extremes.as_deref_mut());
+        walk.advance(sampler, &step, next, is_random);
         if let Some(panicked) = step.panicked {
             return Sample::Fails(failing_run(walk.steps, panicked), walk.schedule);
         }
@@ -218,27 +239,27 @@ struct Loop {
 }
 
 impl Walk {
-    fn new(graph: &mut Graph<'_>, first: &Key, run: u64, finds_loops: bool) -> Walk {
+    fn new(sampler: &mut Sampler<'_, '_>, first: &Key, run: u64, finds_loops: bool) -> Walk {
         let mut rng = stream(SEED, run, Purpose::Run);
-        let clock = SampledClock::new(&graph.parts, first, &mut rng);
+        let clock = SampledClock::new(sampler.parts, first, &mut rng);
 
         let mut current = first.clone();
         if !finds_loops {
-            current[graph.parts.timing_index()] = UNTRACKED;
+            current[sampler.parts.timing_index()] = UNTRACKED;
         }
 
         let mut reports = Vec::new();
-        graph.parts.add_reports(first, &mut reports);
+        sampler.parts.add_reports(first, &mut reports);
         let reports = reports.into_iter().map(|report| (report, None)).collect();
 
         // Simulated clusters are larger than explored ones, so the limits apply to each node.
-        let nodes = graph.parts.scenario.nodes;
+        let nodes = sampler.parts.scenario.nodes;
         Walk {
             rng,
             clock,
             finds_loops,
-            max_steps: graph.parts.rules.config.steps() as usize * nodes,
-            max_timeouts: usize::from(graph.config.timeouts) * nodes,
+            max_steps: sampler.parts.rules.config.steps() as usize * nodes,
+            max_timeouts: usize::from(sampler.config.timeouts) * nodes,
             current,
             steps: Vec::new(),
             schedule: Schedule::default(),
@@ -248,11 +269,11 @@ impl Walk {
     }
 
     /// Returns whether a limit ends the schedule. `holds` is whether the predicate holds now.
-    fn is_cut_off(&self, graph: &Graph<'_>, holds: bool) -> bool {
+    fn is_cut_off(&self, sampler: &Sampler<'_, '_>, holds: bool) -> bool {
         let is_out_of_steps = self.steps.len() >= self.max_steps;
         let is_out_of_timeouts = self.timeouts > self.max_timeouts;
         match &self.clock {
-            Some(_) if self.finds_loops && only_confirms(graph) && is_out_of_steps => true,
+            Some(_) if self.finds_loops && only_confirms(sampler) && is_out_of_steps => true,
             Some(clock) => {
                 clock.is_stuck(self.max_steps) || !holds && clock.is_late() && is_out_of_timeouts
             }
@@ -261,10 +282,10 @@ impl Walk {
     }
 
     /// Offers either the repeats of reports or the other enabled actions, each half of the time.
-    fn offer(&mut self, graph: &mut Graph<'_>) -> Offer {
-        let mut actions = graph.parts.actions(&self.current);
+    fn offer(&mut self, sampler: &mut Sampler<'_, '_>) -> Offer {
+        let mut actions = sampler.parts.actions(&self.current);
         let repeats = Vec::from_iter(
-            actions.extract_if(.., |(_, action)| graph.parts.is_repeat(&self.current, *action)),
+            actions.extract_if(.., |(_, action)| sampler.parts.is_repeat(&self.current, *action)),
         );
 
         let only_repeats = actions.is_empty() && !repeats.is_empty();
@@ -278,9 +299,9 @@ impl Walk {
     }
 
     /// Records the current state, and returns the loop that it closes, if that is a failure.
-    fn visit(&mut self, graph: &mut Graph<'_>) -> Option<Loop> {
+    fn visit(&mut self, sampler: &mut Sampler<'_, '_>) -> Option<Loop> {
         let Walk { current, schedule, past, clock, .. } = self;
-        let normal = graph.parts.normal(current).unwrap_or_else(|| current.clone());
+        let normal = sampler.parts.normal(current).unwrap_or_else(|| current.clone());
         let (start, first) = past.visited.insert(normal, (self.steps.len(), schedule.len()))?;
 
         let can_repeat = schedule.state(first) == Some(&*current) || past.absolute < Some(start);
@@ -289,30 +310,39 @@ impl Walk {
         }
 
         let is_fair = past.reports.iter().all(|(_, served)| *served >= Some(start))
-            && graph.parts.in_flight(current).iter().all(|id| past.skipped.get(id) < Some(&start))
+            && sampler
+                .parts
+                .in_flight(current)
+                .iter()
+                .all(|id| past.skipped.get(id) < Some(&start))
             && clock.as_ref().is_none_or(|clock| clock.are_set_since(start));
         let (failed_at, failed) = past.failed?;
         (is_fair && failed_at >= start).then_some(Loop { start, first, failed })
     }
 
-    fn end_in_loop(self, graph: &mut Graph<'_>, Loop { start, first, failed }: Loop) -> Sample {
+    fn end_in_loop(
+        self,
+        sampler: &mut Sampler<'_, '_>,
+        Loop { start, first, failed }: Loop,
+    ) -> Sample {
         let Walk { current, steps, mut schedule, past, .. } = self;
         schedule.repeat_from(first);
-        if graph.needs_fixed_samples(&schedule) {
+        if sampler.parts.needs_fixed_samples(&schedule) {
             return Sample::Recovers;
         }
         if schedule.state(first) != Some(&current) {
-            graph.check_higher_terms(&schedule.states_from(first));
+            sampler.parts.check_higher_terms(&schedule.states_from(first));
         }
 
-        let run = failing_run(steps, graph.reason(schedule.state(failed).unwrap_or(&current)));
+        let run =
+            failing_run(steps, sampler.parts.reason(schedule.state(failed).unwrap_or(&current)));
         let relapses = past.held >= Some(start);
         Sample::Fails(FailingRun { loop_start: Some(start), relapses, ..run }, schedule)
     }
 
     /// Ends the schedule as a failure of its current state.
-    fn fail_here(self, graph: &Graph<'_>) -> Sample {
-        Sample::Fails(failing_run(self.steps, graph.reason(&self.current)), self.schedule)
+    fn fail_here(self, sampler: &Sampler<'_, '_>) -> Sample {
+        Sample::Fails(failing_run(self.steps, sampler.parts.reason(&self.current)), self.schedule)
     }
 
     /// Gives a delay to each timer that is set by `step`, which leads to `next`.
@@ -335,12 +365,18 @@ impl Walk {
     }
 
     /// Appends `step`, which leads to `next`. `is_random` is whether its handler has random samples.
-    fn advance(&mut self, graph: &mut Graph<'_>, step: &WorldStep, next: Key, is_random: bool) {
-        if is_random || graph.parts.terms.is_absolute(step.before, step.action) {
+    fn advance(
+        &mut self,
+        sampler: &mut Sampler<'_, '_>,
+        step: &WorldStep,
+        next: Key,
+        is_random: bool,
+    ) {
+        if is_random || sampler.parts.terms.is_absolute(step.before, step.action) {
             self.past.absolute = Some(self.steps.len());
         }
 
-        self.steps.extend(graph.parts.steps_of(step));
+        self.steps.extend(sampler.parts.steps_of(step));
         self.schedule.push(std::mem::replace(&mut self.current, next), step);
     }
 }

@@ -6,18 +6,14 @@
 //! their handler calls, so the proofs of symmetry and of obsolete messages cover them all.
 
 use crate::recovery::acyclic::longest_recovery;
-use crate::recovery::graph::CutOff;
-use crate::recovery::interned::InFlightFate;
+use crate::recovery::forced::ForcedStates;
+use crate::recovery::graph::{CutOff, Graph};
+use crate::recovery::interned::{InFlightFate, InternedParts};
 use crate::recovery::lasso::{Analysis, Lasso};
 use crate::recovery::timing::TimerModel;
-use crate::recovery::{
-    FIRST_ANALYSIS, Origin, OriginVisitor, Origins, Recovery, RecoveryLimit, RecoveryResult,
-};
+use crate::recovery::{Batching, FIRST_ANALYSIS, Origin, OriginVisitor, Origins, RecoveryLimit};
 use crate::util::errors::Stopped;
 use crate::util::words::pluralize;
-
-/// The last case that was searched and its analysis, or why the search ended without an answer.
-type Searched = Result<(InFlightFate, Analysis), Stopped>;
 
 /// How many states each shortcut may have for each state from which it starts.
 const ORDERED_FACTOR: usize = 32;
@@ -27,234 +23,203 @@ const ORDERED_PROOF_FACTOR: usize = 128;
 /// The number of states that a shortcut may always have.
 const MIN_SHORTCUT: usize = 1_024;
 
-impl Recovery<'_> {
-    /// Decides whether the system recovers from all origins, which stand for `main_states` states.
-    pub(crate) fn check(
-        &mut self,
-        main_states: usize,
-        origins: &Origins<'_>,
-        limit: &mut RecoveryLimit<'_>,
-    ) -> RecoveryResult {
-        self.try_check(main_states, origins, limit)
-            .unwrap_or_else(|Stopped(reason)| RecoveryResult::Unknown(reason))
+/// Where runs start, and what may end the search for one that does not recover.
+pub(super) struct Search<'s> {
+    pub(super) cases: &'s [InFlightFate],
+    pub(super) origins: &'s Origins<'s>,
+    pub(super) limit: &'s mut RecoveryLimit<'s>,
+    pub(super) batching: Option<Batching>,
+}
+
+pub(super) enum Searched<'g, 'a> {
+    Passes(Box<Pass<'g, 'a>>),
+    /// A run fails, or something prevents a proof.
+    Objects(Box<Analysed<'g, 'a>>),
+}
+
+/// A search in which every run recovers.
+pub(super) struct Pass<'g, 'a> {
+    pub(super) parts: &'g mut InternedParts<'a>,
+    /// The most timeouts that recovery takes.
+    pub(super) timeouts: u32,
+    pub(super) forced: ForcedStates,
+    /// Whether it relies on the merging of terms, because they grow forever.
+    pub(super) shifts_terms: bool,
+}
+
+/// A graph at the end of its search.
+pub(super) struct Analysed<'g, 'a> {
+    pub(super) graph: Graph<'g, 'a>,
+    /// The last case that was searched, and its analysis.
+    pub(super) fate: InFlightFate,
+    pub(super) analysis: Analysis,
+    /// The first run that prevents a proof, and why it does.
+    pub(super) undecided: Option<(Lasso, String)>,
+}
+
+impl<'g, 'a> Analysed<'g, 'a> {
+    fn passes(&self) -> bool {
+        passes(&self.graph, &self.analysis)
     }
 
-    /// Like [`check`](Self::check), but only for the runs in which timers keep their delays.
-    pub(crate) fn check_with_delays(
-        &mut self,
-        origins: &Origins<'_>,
-        limit: &mut RecoveryLimit<'_>,
-    ) -> RecoveryResult {
-        match self.search(TimerModel::Exact, self.cases(), origins, limit) {
-            Ok((_, analysis)) => {
-                // An unfair loop leaves no bound on the timeouts.
-                let parts = &self.graph.parts;
-                self.has_longer_runs = parts.has_deferred() || parts.may_starve();
-                self.result(&analysis)
-            }
-            Err(Stopped(reason)) => RecoveryResult::Unknown(reason),
+    fn into_searched(self) -> Searched<'g, 'a> {
+        if !self.passes() {
+            return Searched::Objects(Box::new(self));
         }
+        let (Graph { parts, forced, .. }, timeouts) =
+            (self.graph, self.analysis.summary.timeouts());
+        Searched::Passes(Box::new(Pass { parts, timeouts, forced, shifts_terms: false }))
     }
+}
 
-    fn try_check(
+fn passes(graph: &Graph<'_, '_>, analysis: &Analysis) -> bool {
+    analysis.lasso.is_none() && analysis.undecided.is_none() && graph.cut_off.is_none()
+}
+
+/// Returns what prevents a proof although no run fails, and the state in which it does.
+pub(super) fn obstacle(graph: &Graph<'_, '_>, analysis: &Analysis) -> Option<(String, u32)> {
+    if let Some((reason, world)) = analysis.undecided {
+        return Some((reason.to_string(), world));
+    }
+    let (limit, world) = graph.cut_off?;
+    let (max, factor) = match limit {
+        CutOff::Timeouts => (pluralize(graph.config.timeouts, "timeout"), ""),
+        CutOff::Steps => (pluralize(graph.config.steps(), "step"), "100 times "),
+    };
+    let is_stability = graph.parts.rules.is_stability();
+    let fails = if is_stability { "still reaches new states" } else { "has not recovered" };
+    Some((format!("a run {fails} after {max} ({factor}RecoveryConfig::timeouts)"), world))
+}
+
+impl Search<'_> {
+    /// Searches until a run fails, beginning with `model`.
+    pub(super) fn run<'g, 'a>(
         &mut self,
-        main_states: usize,
-        origins: &Origins<'_>,
-        limit: &mut RecoveryLimit<'_>,
-    ) -> Result<RecoveryResult, Stopped> {
-        self.graph.parts.origins.are_exhaustive = true;
-        // Tests that force batches compare the graph with the fast path.
-        let is_forced = self.graph.batching.is_some_and(|batching| batching.is_forced);
-        if !is_forced && !self.graph.parts.rules.is_stability() {
-            let mut tables = self.graph.empty_like();
-            tables.parts.obsolete.are_flushed = self.graph.parts.obsolete.are_flushed;
-            tables.parts.origins.are_exhaustive = true;
-            if let Some(timeouts) =
-                longest_recovery(&mut tables, self.cases(), main_states, origins, limit)?
-            {
-                self.graph = tables;
-                let failure = self.failure_with_delays(self.cases(), origins, limit)?;
-                return Ok(failure.map_or(RecoveryResult::Within(timeouts), |(_, analysis)| {
-                    self.result(&analysis)
-                }));
-            }
-        }
-        let model = TimerModel::first(self.graph.parts.rules);
-        let (_, analysis) = self.search(model, self.cases(), origins, limit)?;
-        Ok(self.result(&analysis))
-    }
-
-    fn result(&mut self, analysis: &Analysis) -> RecoveryResult {
-        match (&analysis.lasso, self.undecided.take(), self.obstacle(analysis)) {
-            (Some(lasso), ..) => RecoveryResult::Fails(lasso.start),
-            (None, Some((lasso, reason)), _) => {
-                RecoveryResult::Undecided { origin: lasso.start, reason }
-            }
-            (None, None, Some((reason, _))) => RecoveryResult::Unknown(reason),
-            (None, None, None) => RecoveryResult::Within(analysis.summary.timeouts()),
-        }
-    }
-
-    /// Whether the search that has just ended shows that every run recovers.
-    pub(super) fn passes(&self, analysis: &Analysis) -> bool {
-        analysis.lasso.is_none() && analysis.undecided.is_none() && self.graph.cut_off.is_none()
-    }
-
-    /// Returns what prevents a proof although no run fails, and the state in which it does.
-    fn obstacle(&self, analysis: &Analysis) -> Option<(String, u32)> {
-        if let Some((reason, world)) = analysis.undecided {
-            return Some((reason.to_string(), world));
-        }
-        let (limit, world) = self.graph.cut_off?;
-        let rules = self.graph.parts.rules;
-        let (max, factor) = match limit {
-            CutOff::Timeouts => (pluralize(self.graph.config.timeouts, "timeout"), ""),
-            CutOff::Steps => (pluralize(self.graph.config.steps(), "step"), "100 times "),
-        };
-        let fails =
-            if rules.is_stability() { "still reaches new states" } else { "has not recovered" };
-        Some((format!("a run {fails} after {max} ({factor}RecoveryConfig::timeouts)"), world))
-    }
-
-    /// Searches until a run fails, beginning with `model`. Unless the result is a pass, the graph is left
-    /// as it was analysed.
-    pub(super) fn search(
-        &mut self,
+        parts: &'g mut InternedParts<'a>,
         model: TimerModel,
-        cases: &[InFlightFate],
-        origins: &Origins<'_>,
-        limit: &mut RecoveryLimit<'_>,
-    ) -> Searched {
-        let first = self.search_with(model, cases, origins, limit)?;
-        if !self.passes(&first.1) {
-            return Ok(first);
+    ) -> Result<Searched<'g, 'a>, Stopped> {
+        match self.with_model(parts, model)? {
+            Searched::Passes(pass) => self.confirm_with_delays(*pass),
+            objection => Ok(objection),
         }
-        Ok(self.failure_with_delays(cases, origins, limit)?.unwrap_or(first))
     }
 
-    /// After a pass with overtake counts, returns the search with exact delays unless it passes.
-    fn failure_with_delays(
+    /// Returns a pass with overtake counts, unless the search with exact delays objects to it.
+    pub(super) fn confirm_with_delays<'g, 'a>(
         &mut self,
-        cases: &[InFlightFate],
-        origins: &Origins<'_>,
-        limit: &mut RecoveryLimit<'_>,
-    ) -> Result<Option<(InFlightFate, Analysis)>, Stopped> {
-        self.has_longer_runs = self.graph.forced.len() > 0;
-        if !self.has_longer_runs || self.recovers_where_forced(limit)? {
-            return Ok(None);
+        mut pass: Pass<'g, 'a>,
+    ) -> Result<Searched<'g, 'a>, Stopped> {
+        if !pass.forced.is_empty() && !self.recovers_where_forced(pass.parts, &pass.forced)? {
+            match self.with_model(pass.parts, TimerModel::Exact)? {
+                Searched::Passes(exact) => pass.parts = exact.parts,
+                objection => return Ok(objection),
+            }
         }
-        let exact = self.search_with(TimerModel::Exact, cases, origins, limit)?;
-        Ok((!self.passes(&exact.1)).then_some(exact))
+        Ok(Searched::Passes(Box::new(pass)))
     }
 
     /// Tries two shortcuts to a pass with exact delays. A run that the counts have ruled out passes
     /// through a state in which they mattered, so it is enough to recover from those.
-    fn recovers_where_forced(&mut self, limit: &mut RecoveryLimit<'_>) -> Result<bool, Stopped> {
-        let graph = &mut self.graph;
-        let empty = graph.forced.empty_like();
-        let forced = std::mem::replace(&mut graph.forced, empty);
+    fn recovers_where_forced(
+        &mut self,
+        parts: &mut InternedParts<'_>,
+        ForcedStates { states, .. }: &ForcedStates,
+    ) -> Result<bool, Stopped> {
         let origins = &|visit: &mut OriginVisitor<'_>| {
-            (0..forced.len()).try_for_each(|index| {
-                visit((index, 0), Origin::Interned(&forced.key(index as u32)))
+            (0..states.len()).try_for_each(|index| {
+                visit((index, 0), Origin::Interned(&states.key(index as u32)))
             })
         };
+
         // Weak fairness is often enough, and its cost does not depend on the ratios of delays.
-        graph.restart(TimerModel::Ordered);
+        let mut graph = Graph::new(parts, TimerModel::Ordered, self.batching);
         graph.parts.terms.keeps_actual = true;
-        graph.set_origins(origins, InFlightFate::Delivered, limit)?;
+        graph.set_origins(origins, InFlightFate::Delivered, self.limit)?;
         let is_proof = graph.parts.origins.are_exhaustive;
         let factor = if is_proof { ORDERED_PROOF_FACTOR } else { ORDERED_FACTOR };
-        graph.expand(MIN_SHORTCUT + factor * forced.len(), limit)?;
-        let analysis =
-            (graph.is_complete() && graph.cut_off.is_none()).then(|| Analysis::new(graph));
-        if analysis.is_some_and(|analysis| self.passes(&analysis)) {
-            return Ok(true);
+        graph.expand(MIN_SHORTCUT + factor * states.len(), self.limit)?;
+        if graph.is_complete() && graph.cut_off.is_none() {
+            let analysis = Analysis::new(&mut graph);
+            if passes(&graph, &analysis) {
+                return Ok(true);
+            }
         }
-        self.graph.restart(TimerModel::Exact);
-        let (cases, max) = (&[InFlightFate::Delivered], EXACT_FACTOR * forced.len());
-        Ok(longest_recovery(&mut self.graph, cases, max, origins, limit)?.is_some())
+        drop(graph);
+
+        let (cases, max) = (&[InFlightFate::Delivered], EXACT_FACTOR * states.len());
+        Ok(longest_recovery(parts, TimerModel::Exact, cases, max, origins, self.limit)?.is_some())
     }
 
     /// Searches with one model of timers. If terms grow forever in a stable system, the actual ones
     /// are followed only up to the limit on timeouts.
-    pub(super) fn search_with(
+    pub(super) fn with_model<'g, 'a>(
         &mut self,
+        parts: &'g mut InternedParts<'a>,
         model: TimerModel,
-        cases: &[InFlightFate],
-        origins: &Origins<'_>,
-        limit: &mut RecoveryLimit<'_>,
-    ) -> Searched {
-        self.graph.restart(model);
-        let merged = self.search_cases(cases, origins, limit)?;
-        if !self.passes(&merged.1) || !self.graph.is_merged.contains(&true) {
-            return Ok(merged);
+    ) -> Result<Searched<'g, 'a>, Stopped> {
+        let mut merged = self.each_case(Graph::new(parts, model, self.batching))?;
+        if !merged.passes() || !merged.graph.is_merged.contains(&true) {
+            return Ok(merged.into_searched());
         }
-        let empty = self.graph.worlds.empty_like();
-        let normal_forms = std::mem::replace(&mut self.graph.worlds, empty);
-        self.graph.clear();
-        self.graph.parts.terms.keeps_actual = true;
-        let actual = self.search_cases(cases, origins, limit)?;
-        let Analysis { lasso, undecided, .. } = &actual.1;
+
+        let timeouts = merged.analysis.summary.timeouts();
+        let normal_forms =
+            std::mem::replace(&mut merged.graph.worlds, merged.graph.parts.key_set());
+        merged.graph.parts.terms.keeps_actual = true;
+        let mut actual = self.each_case(merged.graph.again())?;
+        let Analysis { lasso, undecided, .. } = &actual.analysis;
         let is_only_cut_off =
-            lasso.is_none() && undecided.is_none() && self.graph.cut_off.is_some();
+            lasso.is_none() && undecided.is_none() && actual.graph.cut_off.is_some();
         if !is_only_cut_off
-            || !self.graph.parts.rules.is_stability()
-            || !self.graph.is_represented_by(&normal_forms)
+            || !actual.graph.parts.rules.is_stability()
+            || !actual.graph.is_represented_by(&normal_forms)
         {
-            return Ok(actual);
+            return Ok(actual.into_searched());
         }
-        self.graph.clear();
-        self.graph.parts.terms.keeps_actual = false;
-        (self.undecided, self.shifts_terms) = (None, true);
-        Ok(merged)
+
+        let Graph { parts, forced, .. } = actual.graph;
+        parts.terms.keeps_actual = false;
+        Ok(Searched::Passes(Box::new(Pass { parts, timeouts, forced, shifts_terms: true })))
     }
 
-    /// Searches the cases in order until a run fails. Returns the last case and its analysis.
-    fn search_cases(
-        &mut self,
-        cases: &[InFlightFate],
-        origins: &Origins<'_>,
-        limit: &mut RecoveryLimit<'_>,
-    ) -> Searched {
-        let mut next = 0;
-        self.undecided = None;
+    /// Searches the cases in order until a run fails.
+    fn each_case<'g, 'a>(&mut self, mut graph: Graph<'g, 'a>) -> Result<Analysed<'g, 'a>, Stopped> {
+        let (mut next, mut undecided) = (0, None);
         loop {
-            let analysis = self.search_case(cases[next], origins, limit)?;
-            if self.graph.parts.terms.take_invalidated() {
-                self.graph.clear();
-                self.undecided = None;
-                next = 0;
+            let fate = self.cases[next];
+            let analysis = self.one_case(&mut graph, fate)?;
+            if graph.parts.terms.take_invalidated() {
+                (graph, next, undecided) = (graph.again(), 0, None);
                 continue;
             }
             if analysis.lasso.is_none()
-                && self.undecided.is_none()
-                && let Some((reason, world)) = self.obstacle(&analysis)
+                && undecided.is_none()
+                && let Some((reason, world)) = obstacle(&graph, &analysis)
             {
-                self.undecided = Lasso::through(&self.graph, world).map(|lasso| (lasso, reason));
+                undecided = Lasso::through(&graph, world).map(|lasso| (lasso, reason));
             }
-            let is_redundant = |fate: &_| self.graph.parts.origins.is_redundant(*fate);
-            if analysis.lasso.is_some() || cases[next + 1..].iter().all(is_redundant) {
-                return Ok((cases[next], analysis));
+            let is_redundant = |fate: &_| graph.parts.origins.is_redundant(*fate);
+            if analysis.lasso.is_some() || self.cases[next + 1..].iter().all(is_redundant) {
+                return Ok(Analysed { graph, fate, analysis, undecided });
             }
             next += 1;
         }
     }
 
-    fn search_case(
+    fn one_case(
         &mut self,
+        graph: &mut Graph<'_, '_>,
         fate: InFlightFate,
-        origins: &Origins<'_>,
-        limit: &mut RecoveryLimit<'_>,
     ) -> Result<Analysis, Stopped> {
-        let graph = &mut self.graph;
-        graph.set_origins(origins, fate, limit)?;
+        graph.set_origins(self.origins, fate, self.limit)?;
         loop {
-            graph.expand(graph.expanded.max(FIRST_ANALYSIS), limit)?;
+            graph.expand(graph.expanded.max(FIRST_ANALYSIS), self.limit)?;
             let analysis = Analysis::confirmed(graph);
             if let Some(lasso) = &analysis.lasso
                 && !graph.parts.terms.merged_wrongly()
             {
-                graph.check_higher_terms(&lasso.merged_keys(graph));
+                let keys = lasso.merged_keys(graph);
+                graph.parts.check_higher_terms(&keys);
             }
             if graph.parts.rules.is_stability()
                 && analysis.lasso.is_none()

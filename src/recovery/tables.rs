@@ -50,10 +50,6 @@ impl KeySet {
         }
     }
 
-    pub(super) fn empty_like(&self) -> KeySet {
-        KeySet::new(self.head)
-    }
-
     #[inline]
     pub(super) fn len(&self) -> usize {
         self.len

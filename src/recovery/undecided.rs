@@ -4,10 +4,10 @@ use std::panic::{RefUnwindSafe, UnwindSafe};
 
 use crate::protocol::cuts::Cuts;
 use crate::protocol::{Act, NodeId};
-use crate::recovery::extremes::Extremes;
-use crate::recovery::interned::{InFlightFate, Key};
+use crate::recovery::interned::{InFlightFate, InternedParts, Key};
+use crate::recovery::query::{OriginResult, Sampled};
 use crate::recovery::sampling::Sample;
-use crate::recovery::{FailingRun, Origin, OriginResult, Recovery, Sampled, UNDECIDED_STATES};
+use crate::recovery::{FailingRun, Origin, Query, UNDECIDED_STATES};
 use crate::scenario::Violation;
 use crate::scenario::failure::needs::{LaterFaults, Needs};
 use crate::system::SearchState;
@@ -20,9 +20,9 @@ use crate::util::words::pluralize;
 pub(crate) struct UnfinishedRun {
     pub(crate) run: FailingRun,
     /// Whether it is a sampled schedule, because the search has shown none.
-    is_sampled: bool,
-    /// The delays that were not random in that schedule.
-    extremes: Extremes,
+    pub(super) is_sampled: bool,
+    /// Describes the delays that were not random in that schedule.
+    pub(super) extremes: Option<String>,
     /// Descriptions of the fields that keep growing.
     pub(crate) growing: Vec<String>,
     /// What may make the check conclusive.
@@ -56,45 +56,38 @@ impl UnfinishedRun {
             None if timeouts == 0 => format!("after {}", pluralize(steps.len(), "step")),
             None => format!("after {}", pluralize(timeouts, "timeout")),
         };
-        if self.extremes.is_empty() {
-            return extent;
+        match &self.extremes {
+            Some(extremes) => format!("{extent}, with {extremes}"),
+            None => extent,
         }
-        format!("{extent}, with {}", self.extremes.describe())
     }
 }
 
-impl Recovery<'_> {
+impl Query<'_> {
     /// Returns a run from a state that leaves the check undecided. Where there are too many states
     /// to try all runs, it is a sampled one.
-    pub(crate) fn undecided_run(&mut self, origin: Origin<'_>) -> Option<UnfinishedRun> {
+    pub(crate) fn undecided_run(self, origin: Origin<'_>) -> Option<UnfinishedRun> {
         // If only extreme delays fail, they are the cause, which the run of a search would not show.
-        let mut fresh =
-            Recovery::new(self.graph.parts.scenario, self.graph.invariant, self.graph.parts.cuts);
-        if let Some(run) = fresh.cut_off_run(self.cases(), origin)
-            && !run.extremes.is_empty()
+        let mut first = self.tables();
+        if let Some(run) = first.cut_off_run(first.cases(), origin)
+            && run.extremes.is_some()
         {
             return Some(run);
         }
 
-        for &fate in self.cases() {
-            if self.graph.parts.origins.is_redundant(fate) {
-                continue;
+        first.cases().iter().filter(|fate| !first.origins.is_redundant(**fate)).find_map(|&fate| {
+            let mut parts = self.tables();
+            match parts.search_from(&[fate], origin, self.limit_for_loops(UNDECIDED_STATES)) {
+                Ok(OriginResult::Undecided { run: Some((run, keys)), .. }) => {
+                    Some(parts.unfinished(run, &keys, origin, fate))
+                }
+                Ok(_) | Err(_) => self.tables().cut_off_run(&[fate], origin),
             }
-
-            let max = self.limit_for_loops(UNDECIDED_STATES);
-            if let Ok(OriginResult::Undecided(Some((run, keys)))) =
-                self.search_from(&[fate], origin, max)
-            {
-                return Some(self.unfinished(run, &keys, origin, fate));
-            }
-            self.clear_graph();
-            if let Some(run) = self.cut_off_run(&[fate], origin) {
-                return Some(run);
-            }
-        }
-        None
+        })
     }
+}
 
+impl InternedParts<'_> {
     /// Returns a sampled schedule that reaches its limit.
     fn cut_off_run(&mut self, cases: &[InFlightFate], origin: Origin<'_>) -> Option<UnfinishedRun> {
         let Sampled { outcome: Sample::CutOff(run, keys), fate, extremes, .. } =
@@ -102,11 +95,11 @@ impl Recovery<'_> {
         else {
             return None;
         };
-        let normal = |key: Key| self.graph.parts.normal(&key).unwrap_or(key);
+        let normal = |key: Key| self.normal(&key).unwrap_or(key);
         let keys = Vec::from_iter(keys.into_iter().map(normal));
         Some(UnfinishedRun {
             is_sampled: true,
-            extremes,
+            extremes: (!extremes.is_empty()).then(|| extremes.describe()),
             ..self.unfinished(run, &keys, origin, fate)
         })
     }
@@ -122,16 +115,16 @@ impl Recovery<'_> {
         // Nothing grows in a run that loops.
         let (growing, advice) = match run.loop_start {
             Some(_) => Default::default(),
-            None => self.graph.parts.explain_growth(keys),
+            None => self.explain_growth(keys),
         };
         let run = self.with_drops(run, origin, fate);
-        UnfinishedRun { run, is_sampled: false, extremes: Extremes::default(), growing, advice }
+        UnfinishedRun { run, is_sampled: false, extremes: None, growing, advice }
     }
 }
 
 impl UndecidedTrace {
     /// Returns the undecided run that follows `steps`, unless they cannot happen or leave nothing
-    /// undecided. It depends only on its arguments, so a file needs only the steps.
+    /// undecided.
     pub(crate) fn after(
         scenario: &AnyScenario,
         steps: &[AnyStep],
@@ -172,6 +165,11 @@ impl UndecidedTrace {
         facts.needing(Needs { later, ..Needs::default() })
     }
 
+    /// Returns the steps until faults stop, and those after.
+    pub(crate) fn all_steps(&self) -> Vec<AnyStep> {
+        [&self.steps[..], &self.continuation.run.steps].concat()
+    }
+
     fn down(&self) -> Vec<NodeId> {
         down_after(&self.steps)
     }
@@ -184,8 +182,8 @@ impl SearchState {
         scenario: &AnyScenario,
         invariant: &AnyInvariant,
     ) -> Option<usize> {
-        self.find_in_cases(scenario, invariant, &|recovery| match recovery
-            .sample(recovery.cases(), Origin::State(self))
+        self.find_in_cases(scenario, invariant, &|query| match query
+            .sample(Origin::State(self))
             .outcome
         {
             Sample::CutOff(run, _) => Some(run.steps.len()),
@@ -194,14 +192,14 @@ impl SearchState {
     }
 
     /// Returns the first result of `check` under any combination of restarts and cuts.
-    fn find_in_cases<T>(
+    pub(super) fn find_in_cases<T>(
         &self,
         scenario: &AnyScenario,
         invariant: &AnyInvariant,
-        check: &dyn Fn(&mut Recovery<'_>) -> Option<T>,
+        check: &dyn Fn(Query<'_>) -> Option<T>,
     ) -> Option<T> {
         scenario.restart_cases().rev().find_map(|case| {
-            let check = |cuts: Cuts| check(&mut Recovery::new(&case, invariant, cuts));
+            let check = |cuts: Cuts| check(Query { scenario: &case, invariant, cuts });
             self.viable_cuts(&case, invariant).into_iter().find_map(check)
         })
     }

@@ -1,11 +1,10 @@
 //! The results of the engines as plain data, for printing and for JSON.
 
 // `check/data.rs` builds the reports of the engines. `limitations` collects the notes on a verdict. `replayed_file` reports the replay of a saved
-// counterexample, and `recheck` says how hard to look for its violation again.
+// counterexample.
 
 mod early_timeout;
 pub(crate) mod limitations;
-pub(crate) mod recheck;
 pub(crate) mod replayed_file;
 
 pub use crate::scenario::bounds::Assumption;
@@ -15,7 +14,6 @@ pub use crate::scenario::facts::{
 pub use crate::scenario::missed::{BudgetedFault, Missed, Subject};
 pub use crate::scenario::rows::{Method, PropertyStatus, Row, Status, Withheld};
 pub use crate::scenario::unreplayable::UnreplayableRun;
-pub use recheck::Recheck;
 pub(crate) use replayed_file::ProofAdvice;
 #[cfg(feature = "catalog")]
 pub(crate) use replayed_file::ReplayDetails;

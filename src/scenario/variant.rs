@@ -5,6 +5,7 @@
 //! is in the [`Variant`].
 
 use crate::protocol::Protocol;
+use crate::scenario::guards::InputGuard;
 use crate::scenario::{RestartCase, Scenario};
 
 /// The rules by which a copy of a scenario is run. The default is the scenario as declared.
@@ -44,11 +45,20 @@ pub(crate) enum StepRules {
     /// The input guards and the timing assumptions, but not the bound on clock skew, which no handler affects.
     OnStates,
     None,
+    /// Only the guard of a failure detector. Unlike the others, this applies to a simulated run.
+    OfDetector,
 }
 
 impl<P: Protocol> Scenario<P> {
     pub(crate) fn with_timer_order(&self, timer_order: OrderUse) -> Scenario<P> {
         Scenario { variant: Variant { timer_order, ..self.variant }, ..self.clone() }
+    }
+
+    /// Removes the timing assumptions, and the input guards other than that of a failure detector.
+    pub(crate) fn keep_only_detector_rule(&mut self) {
+        self.variant.step_rules = StepRules::OfDetector;
+        self.timing_assumptions.clear();
+        self.input_guards.retain(|guard| matches!(guard, InputGuard::About(..)));
     }
 
     pub(crate) fn ignoring_constraints(&self) -> Scenario<P> {

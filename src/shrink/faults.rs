@@ -50,7 +50,12 @@ impl ExtraFaults {
         let is_unnamed =
             |timed: &TimedFault| timed.fault.nodes().iter().any(|it| !named.contains(*it));
         let kinds = [
-            (Kind::Drop, scenario.allows_loss() || plan.has_loss() && !scenario.has_connections()),
+            (
+                Kind::Drop,
+                scenario.allows_loss()
+                    || (plan.has_loss() || plan.rules.loses_when_down)
+                        && !scenario.has_connections(),
+            ),
             (Kind::Duplicate, sampled.duplication || plan.has_duplication()),
             (Kind::Crash, crashes_any_node || crashes().any(is_unnamed)),
             (Kind::Restart, restarts),

@@ -83,13 +83,25 @@ pub(crate) fn replay_with(
     invariant: Option<&str>,
     on_state: &mut dyn FnMut(Option<&AnyStep>, &SearchState),
 ) -> Replay {
+    match replay_steps(scenario, steps, invariant, on_state) {
+        Ok(state) => judge_end(scenario, steps, invariant, &state),
+        Err(replay) => replay,
+    }
+}
+
+/// Like [`replay_with`], but returns the last state in place of judging what follows it.
+///
+/// # Errors
+/// A step violates the invariant, or cannot happen.
+pub(crate) fn replay_steps(
+    scenario: &AnyScenario,
+    steps: &[AnyStep],
+    invariant: Option<&str>,
+    on_state: &mut dyn FnMut(Option<&AnyStep>, &SearchState),
+) -> Result<SearchState, Replay> {
     let diverges = |at: usize, why, enabled| {
-        Replay::WentAnotherWay(Box::new(ReplayDivergence {
-            at,
-            step: steps[at].clone(),
-            why,
-            enabled,
-        }))
+        let step = steps[at].clone();
+        Err(Replay::WentAnotherWay(Box::new(ReplayDivergence { at, step, why, enabled })))
     };
 
     let initial_steps = initial_step_count(steps);
@@ -102,7 +114,7 @@ pub(crate) fn replay_with(
     };
     on_state(None, &state);
     if let Some(violation) = state.failure(scenario, LastStep::start(&observations), invariant) {
-        return Replay::Breaks { steps: initial_steps, violation };
+        return Err(Replay::Breaks { steps: initial_steps, violation });
     }
 
     let mut out = scenario.outbox();
@@ -124,17 +136,25 @@ pub(crate) fn replay_with(
             let second = handler_result(&repeated, step, panic.as_ref(), &out);
             if first != second {
                 let violation = Violation::of_nondeterminism(step, &first.diff(&second));
-                return Replay::Breaks { steps: index + 1, violation };
+                return Err(Replay::Breaks { steps: index + 1, violation });
             }
         }
 
         let last = LastStep::at(step.node, panic.as_ref());
         if let Some(violation) = state.failure(scenario, last, invariant) {
-            return Replay::Breaks { steps: index + 1, violation };
+            return Err(Replay::Breaks { steps: index + 1, violation });
         }
     }
+    Ok(state)
+}
 
-    // The trace may be a lasso. Otherwise faults stop at its end.
+/// Judges a trace that ends in `state`. It may be a lasso, and otherwise faults stop there.
+pub(crate) fn judge_end(
+    scenario: &AnyScenario,
+    steps: &[AnyStep],
+    invariant: Option<&str>,
+    state: &SearchState,
+) -> Replay {
     let lasso = LivenessViolation::find(scenario, steps, invariant).map(|found| found.violation);
     match lasso.or_else(|| Some(state.recovery_violation(scenario, invariant)?.0)) {
         Some(violation) => Replay::Breaks { steps: steps.len(), violation },

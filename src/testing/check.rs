@@ -3,7 +3,7 @@
 use std::any::type_name;
 use std::time::Duration;
 
-use crate::check::fix::FixRequest;
+use crate::check::fix::{FixEffort, FixSettings};
 use crate::check::{CheckReport, CheckRequest};
 use crate::counterexample::{Counterexample, FoundBy};
 use crate::protocol::{Protocol, Saved};
@@ -15,7 +15,7 @@ use crate::testing::environment::{BUDGET_ENV_VAR, Environment, SEED_ENV_VAR, is_
 use crate::testing::error::TestError;
 use crate::testing::progress::TestObserver;
 use crate::testing::settings::{Settings, default_effort, run_request, use_this_machine};
-use crate::testing::{Checked, LimitReached, Recheck, WarningKind};
+use crate::testing::{Checked, LimitReached, WarningKind};
 
 /// The time after which the default budget counts as spent, however slow the handlers are.
 pub(super) const DEFAULT_TIME: Duration = Duration::from_secs(300);
@@ -95,13 +95,7 @@ pub struct CheckOptions {
     budget: Option<f64>,
     denies_warnings: bool,
     /// Applies only to the check of a fix.
-    recheck: Recheck,
-}
-
-impl From<Recheck> for CheckOptions {
-    fn from(recheck: Recheck) -> Self {
-        CheckOptions { recheck, ..CheckOptions::new() }
-    }
+    effort: FixEffort,
 }
 
 impl From<&CheckOptions> for CheckOptions {
@@ -240,26 +234,38 @@ impl CheckOptions {
 
     /// Lets [`assert_fixed_with`](super::assert_fixed_with) pass if the check lacks only a proof, as
     /// [`assert_no_violation`](Checked::assert_no_violation) does. It has no effect on other assertions.
-    pub fn accept_sample(self) -> Self {
-        CheckOptions { recheck: self.recheck.accept_sample(), ..self }
+    pub fn accept_sample(mut self) -> Self {
+        self.effort.accepts_sample = true;
+        self
     }
 
-    /// Returns the request to check a fix with these settings.
+    /// Sets the number of states up to which [`assert_fixed_with`](super::assert_fixed_with) continues a
+    /// search if the check lacks only a proof. It has no effect on other assertions.
+    ///
+    /// The default is a million, or 20,000 for an unmodified program, whose steps cost much more. Unless
+    /// you set a [`budget`](Self::budget) or [`runs`](Self::runs), that changes by the same factor.
+    pub fn states(mut self, states: usize) -> Self {
+        self.effort.states = Some(states);
+        self
+    }
+
+    /// Returns the settings for the check of a fix in `declared`.
     #[inline]
-    pub(super) fn for_fix<'a>(
-        &'a self,
-        declared: &'a AnyScenario,
-        timer_type: &'static str,
+    pub(super) fn for_fix(
+        &self,
+        declared: &AnyScenario,
         environment: Environment,
-    ) -> Result<FixRequest<'a>, TestError> {
+    ) -> Result<FixSettings, TestError> {
         self.setting_aside(declared)?;
-        Ok(FixRequest {
-            request: self.prepare(&declared.name, environment).0,
-            known: &self.request.known,
-            recheck: self.recheck.multiplied(environment.budget),
+        Ok(self.fix_settings(&declared.name, environment))
+    }
+
+    pub(super) fn fix_settings(&self, name: &str, environment: Environment) -> FixSettings {
+        FixSettings {
+            request: self.prepare(name, environment).0,
+            effort: self.effort.multiplied(environment.budget),
             has_own_effort: self.budget.is_some() || self.request.runs.is_some(),
-            ..FixRequest::new(declared, timer_type)
-        })
+        }
     }
 
     /// Returns a copy of the scenario in which all engines continue past the known violations.

@@ -4,7 +4,7 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use crate::check::CheckReport;
-use crate::report::recheck::multiply_runs;
+use crate::check::fix::effort::multiply_runs;
 use crate::scenario::facts::Note;
 use crate::testing::error::TestError;
 

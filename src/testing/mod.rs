@@ -15,7 +15,7 @@
 // `checked` asserts on its report. `text`, `failure`, `warnings` and `coverage` word that, and `files`
 // saves a counterexample. `undecided` saves an undecided run, and `goal_trace` finds a run to a goal.
 // `progress` observes the work, within the limits of `watch` and `memory`.
-// `regression` replays saved files, and `real_system` compares a scenario with an implementation.
+// `regression` replays saved files, `recheck` does so for a catalog, and `real_system` compares a scenario with an implementation.
 // `features` makes the compiler name the feature that a method needs.
 
 mod check;
@@ -35,6 +35,8 @@ pub(crate) mod profile;
 mod progress;
 #[cfg(feature = "conformance")]
 mod real_system;
+#[cfg(feature = "catalog")]
+mod recheck;
 mod regression;
 mod settings;
 mod text;
@@ -50,4 +52,3 @@ pub use regression::{assert_fixed, assert_fixed_with, assert_reproduces};
 pub use crate::check::report::CheckSize;
 pub use crate::check::warnings::{Warning, WarningKind};
 pub(crate) use crate::observer::LimitReached;
-pub use crate::report::Recheck;

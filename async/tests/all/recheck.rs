@@ -2,7 +2,7 @@
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use splitbrain::testing::{Recheck, assert_fixed_with};
+use splitbrain::testing::{CheckOptions, assert_fixed_with};
 use splitbrain::{Invariant, Nothing, Observed, Scenario, To, data, violated};
 use splitbrain_async::tokio::task::{JoinSet, yield_now};
 use splitbrain_async::{Async, Net, Service};
@@ -59,7 +59,7 @@ fn scenario(race: Race) -> Scenario<Async<Race>> {
 }
 
 /// Calls `assert_fixed_with` on one file, and returns the message of its panic.
-fn recheck(file: &str, race: Race, effort: Recheck) -> Result<(), String> {
+fn recheck(file: &str, race: Race, effort: CheckOptions) -> Result<(), String> {
     let dir = tempfile::tempdir().unwrap();
     std::fs::write(dir.path().join("race.json"), file).unwrap();
     let assert = || assert_fixed_with(dir.path(), &[scenario(race)], effort);
@@ -73,17 +73,25 @@ fn a_file_is_rechecked_with_the_bounds_that_found_it() {
     wide.protocol.orders = 1;
     let file = wide.explore().assert_violates("succeeds").to_json();
     for race in [Race::Buggy, Race::Refactored] {
-        pin(&recheck(&file, race, Recheck::QUICK).unwrap_err());
+        pin(&recheck(&file, race, CheckOptions::new().budget(0.02).states(20_000)).unwrap_err());
     }
-    assert_eq!(recheck(&file, Race::Fixed, Recheck::QUICK), Ok(()));
+    assert_eq!(
+        recheck(&file, Race::Fixed, CheckOptions::new().budget(0.02).states(20_000)),
+        Ok(())
+    );
 }
 
 #[test]
 fn a_bug_that_only_a_simulation_has_found_is_simulated_again() {
     let file = scenario(Race::Buggy).simulate(100, 1).assert_violates("succeeds").to_json();
-    let objection = recheck(&file, Race::Refactored, Recheck::QUICK).unwrap_err();
+    let objection =
+        recheck(&file, Race::Refactored, CheckOptions::new().budget(0.02).states(20_000))
+            .unwrap_err();
     assert!(objection.contains("still violates"), "{objection}");
-    assert_eq!(recheck(&file, Race::Fixed, Recheck::QUICK), Ok(()));
+    assert_eq!(
+        recheck(&file, Race::Fixed, CheckOptions::new().budget(0.02).states(20_000)),
+        Ok(())
+    );
 }
 
 #[test]
@@ -92,7 +100,10 @@ fn a_simulated_trace_keeps_no_samples_that_its_bug_does_not_need() {
         let simulated = scenario(Race::Broken).simulate(1, seed);
         let file = simulated.assert_violates("succeeds");
         assert!(file.steps.iter().flat_map(|step| &step.choices).all(|choice| *choice == 0));
-        assert_eq!(recheck(&file.to_json(), Race::Fixed, Recheck::QUICK), Ok(()));
+        assert_eq!(
+            recheck(&file.to_json(), Race::Fixed, CheckOptions::new().budget(0.02).states(20_000)),
+            Ok(())
+        );
     }
 }
 
@@ -110,5 +121,9 @@ fn a_repair_gets_each_input_as_often_as_in_the_failing_check() {
     let dir = tempfile::tempdir().unwrap();
     let checked = with_unique_input(Race::Buggy).check();
     checked.assert_violates("succeeds").save(&dir.path().join("race.json")).unwrap();
-    assert_fixed_with(dir, &[with_unique_input(Race::FixedServer)], Recheck::QUICK.accept_sample());
+    assert_fixed_with(
+        dir,
+        &[with_unique_input(Race::FixedServer)],
+        CheckOptions::new().budget(0.02).accept_sample(),
+    );
 }

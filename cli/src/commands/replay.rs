@@ -5,9 +5,10 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use splitbrain::engine::{Interrupt, Observer, Progress};
+use splitbrain::internal::FixEffort;
 use splitbrain::internal::input::FileKind;
 use splitbrain::internal::{FolderListing, ReplayDetails};
-use splitbrain::report::{Recheck, ReplayOutcome, ReplayReport};
+use splitbrain::report::{ReplayOutcome, ReplayReport};
 
 use crate::arguments::{RecheckFlags, Replay};
 use crate::files::{input_name, is_stdio, read_input};
@@ -134,13 +135,7 @@ fn replay_file(
     path: &str,
 ) -> Result<(ReplayReport, ReplayDetails, Option<String>), CliError> {
     let RecheckFlags { states, runs, accept_sample, resources } = &replay.again;
-    let mut effort = states.map_or(Recheck::default(), |states| Recheck::default().states(states));
-    if let Some(runs) = runs {
-        effort = effort.runs(*runs);
-    }
-    if *accept_sample {
-        effort = effort.accept_sample();
-    }
+    let effort = FixEffort::new(*states, *runs, *accept_sample);
     let model = crate::programs::open(session, &replay.programs, text, path)?;
     if session.runs_programs() && states.is_none() && runs.is_none() {
         let (report, details) =

@@ -3,7 +3,7 @@
 use splitbrain::adapters::{AppendOnlyLog, ReplicaEvent};
 use splitbrain::engine::NoObserver;
 use splitbrain::explore::{Limits, explore};
-use splitbrain::testing::{Recheck, assert_fixed_with, assert_reproduces};
+use splitbrain::testing::{CheckOptions, assert_fixed_with, assert_reproduces};
 use splitbrain::{Protocol, Scenario};
 use splitbrain_adapters::Bounds;
 use splitbrain_adapters::noraft::{v0_4_0, v0_7_1};
@@ -34,7 +34,7 @@ fn a_saved_counterexample_distinguishes_the_versions() {
     assert_fixed_with(
         FOUND,
         &[v0_7_1::adapter::explored(Bounds::SMALL)],
-        Recheck::QUICK.accept_sample(),
+        CheckOptions::new().states(20_000).accept_sample(),
     );
 }
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::check::confirmed::Confirmed;
 use crate::check::fix::needs::{Case, Scope};
-use crate::check::fix::{FixRequest, Judgement, KeptFile, Observers};
+use crate::check::fix::{FixRequest, Inquiry, KeptFile, Observers};
 use crate::check::warnings::WarningKind;
 use crate::check::{CheckError, CheckRequest, Engine};
 use crate::counterexample::Counterexample;
@@ -22,16 +22,16 @@ pub(super) fn run(
     fix: &FixRequest<'_>,
     cases: &[Case],
     files: &[KeptFile],
-    judgements: &mut [Judgement],
+    inquiries: &mut [Inquiry],
     observers: &mut dyn Observers,
 ) {
     for case in cases {
         let peers = cases.iter().filter(|other| other.scope == case.scope).count();
         let mut open = case.files.clone();
-        open.retain(|index| judgements[*index].passes());
+        open.retain(|index| inquiries[*index].passes());
         // A proof covers the runs of the outline too, unless a depth counts from each waypoint.
         if case.scope == Scope::Outline && case.scenario.depth.is_none() {
-            open.retain(|index| !judgements[*index].has_proved(Scope::Declared));
+            open.retain(|index| !inquiries[*index].has_proved(Scope::Declared));
         }
 
         while !open.is_empty() {
@@ -47,13 +47,13 @@ pub(super) fn run(
                     || saved.iter().all(|other| Some(other.invariant.as_str()) != violated)
             };
             for index in open.extract_if(.., |index| is_decided(&files[*index].file)) {
-                let judgement = &mut judgements[index];
+                let inquiry = &mut inquiries[index];
                 match &result {
                     Ok(report) => {
                         let observer = observers.for_fixed_work();
-                        judgement.add_check(fix, case.scope, report, &files[index], observer);
+                        inquiry.add_check(fix, case.scope, report, &files[index], observer);
                     }
-                    Err(error) => judgement.refuse(format!("the check cannot run: {error}")),
+                    Err(error) => inquiry.refuse(format!("the check cannot run: {error}")),
                 }
             }
         }
@@ -84,16 +84,16 @@ impl<'a> CaseCheck<'a> {
             // The goal may be why clients repeat their scripts.
             scenario.simulation.repeats = Some(case.scenario.repeats());
         }
-        scenario.protocol = scenario.protocol.setting_aside(fix.known);
+        scenario.protocol = scenario.protocol.setting_aside(&fix.settings.request.known);
 
-        let mut request = fix.request.clone();
-        let mut runs = fix.recheck.own_runs().unwrap_or(0);
-        if !fix.has_own_effort {
-            let own = fix.recheck.budget(fix.declared);
+        let mut request = fix.settings.request.clone();
+        let mut runs = fix.settings.effort.own_runs().unwrap_or(0);
+        if !fix.settings.has_own_effort {
+            let own = fix.settings.effort.budget(fix.declared);
             let recorded = files.iter().filter_map(|file| file.check().budget);
             let greatest = recorded.map(f64::from).fold(request.budget, f64::max);
             request.budget = own.unwrap_or(greatest);
-            runs = files.iter().map(|file| fix.recheck.sample(file)).max().unwrap_or(0);
+            runs = files.iter().map(|file| fix.settings.effort.sample(file)).max().unwrap_or(0);
         }
 
         request.warnings.short_checks &= case.scope == Scope::Declared;
@@ -103,7 +103,7 @@ impl<'a> CaseCheck<'a> {
         if case.scope >= Scope::Trace {
             (request.budget, runs) = (request.budget / peers as f64, 0);
             // A fixed number of runs does not shrink with the budget, nor grow for lack of a proof.
-            request.runs = Some(fix.recheck.runs_near_trace());
+            request.runs = Some(fix.settings.effort.runs_near_trace());
             (request.engine, request.repeats) = (None, None);
         }
         // A strategy would add its clients to those of the trace, which already stand for them.
@@ -122,7 +122,7 @@ impl<'a> CaseCheck<'a> {
             report.add_runs(self.check(request, observers.for_fixed_work())?);
         }
 
-        let states = self.fix.recheck.max_states(self.fix.declared);
+        let states = self.fix.settings.effort.max_states(self.fix.declared);
         let may_be_proved = (report.has_no_violation() || report.needs_more_work())
             && !report.is_proved
             && self.scope != Scope::Outline
@@ -130,7 +130,7 @@ impl<'a> CaseCheck<'a> {
             && report.states < states as u64
             && self.scenario.simulation.progress.is_none()
             && !self.scenario.lacks_scripts();
-        if may_be_proved && !self.fix.recheck.accepts_sample {
+        if may_be_proved && !self.fix.settings.effort.accepts_sample {
             let (engine, states) = (Some(Engine::Explore), Some(states));
             let request = CheckRequest { engine, states, simulates: false, ..self.request.clone() };
             report.add_search(self.check(request, observers.for_fixed_work())?);
@@ -138,21 +138,21 @@ impl<'a> CaseCheck<'a> {
         Ok(report)
     }
 
-    /// Runs the default check. A budget that `Recheck` has lowered grows before a sample misses a goal.
+    /// Runs the default check. A budget that `FixEffort` has lowered grows before a sample misses a goal.
     #[inline]
     fn within_budget(&self, observers: &mut dyn Observers) -> Result<Confirmed, CheckError> {
         let mut request = self.request.clone();
         loop {
             let observer = observers.for_budget(&mut request);
             let report = self.check(request.clone(), observer)?;
-            let may_grow = self.fix.recheck.accepts_sample
-                && !self.fix.has_own_effort
-                && request.budget < self.fix.request.budget
+            let may_grow = self.fix.settings.effort.accepts_sample
+                && !self.fix.settings.has_own_effort
+                && request.budget < self.fix.settings.request.budget
                 && observer.reached_limit().is_none();
             if !may_grow || !report.needs_more_work() {
                 return Ok(report);
             }
-            request.budget = (request.budget * BUDGET_GROWTH).min(self.fix.request.budget);
+            request.budget = (request.budget * BUDGET_GROWTH).min(self.fix.settings.request.budget);
         }
     }
 

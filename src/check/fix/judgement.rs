@@ -1,305 +1,100 @@
 //! The verdict on one saved counterexample.
 
-use crate::check::confirmed::Confirmed;
-use crate::check::fix::needs::{Scope, is_lasso};
-use crate::check::fix::{FixRequest, KeptFile};
-use crate::counterexample::findings::finish_again;
 use crate::counterexample::finish::Finished;
-use crate::counterexample::{Counterexample, FoundBy};
-use crate::observer::Observer;
-use crate::protocol::Protocol;
 use crate::report::ProofAdvice;
-use crate::report::limitations::drift_note;
-use crate::scenario::facts::Note;
-use crate::scenario::missed::Missed;
+use crate::scenario::Violation;
 use crate::scenario::verdict::{Evidence, Omission};
-use crate::scenario::{Invariant, Violation};
 use crate::shrink::FixStatus;
-use crate::shrink::fix_status::contains;
-use crate::system::Replay;
-use crate::system::caveats::key_caveats;
-use crate::system::untyped::AnyScenario;
-use crate::util::words::{pluralize, to_strings};
 
-/// What is covered if no check has ended.
-const REPLAYED: &str = "only the recorded run was checked";
-
-pub(crate) struct Judgement {
-    pub(crate) replay: Replay,
-    /// `None` if the replay decides, or if work is missing that no sample makes up for.
-    pub(crate) status: Option<FixStatus>,
-    pub(crate) evidence: Evidence,
-    /// Another run with the violation, or with one that may hide it.
-    pub(crate) counterexample: Option<Finished>,
-    /// Present if the file lacks only a proof, and no sample is accepted.
-    pub(crate) advice: Option<ProofAdvice>,
-    /// What the user must see, even after a pass.
-    pub(crate) notes: Vec<String>,
-    /// The notes of the checks that have passed.
-    pub(crate) remarks: Vec<String>,
-    /// Whether the file is that of an undecided run, which is still undecided.
-    pub(crate) is_still_undecided: bool,
-    /// Whether the violation needs something that the scenario lacks.
-    pub(super) is_excluded: bool,
-    /// Why the file is no run of this protocol. Only a proof or a violation overrides that.
-    pub(super) stale: Option<String>,
-    /// The number of simulated runs.
-    pub(super) runs: u64,
-    /// The scopes with a proof, and its number of states.
-    proved: Vec<(Scope, u64)>,
-    /// The first scope without one, and what could change that.
-    unproved: Option<(Scope, ProofAdvice)>,
+pub(crate) enum Judgement {
+    /// Nothing speaks against the fix so far. For a file that claims no violation, this is final.
+    Unchallenged,
+    /// Every search has ended, with this many states in all.
+    Proved { states: u64 },
+    /// This many runs have passed, and the user accepts a sample.
+    Sampled { runs: u64 },
+    /// They have passed, but the user asks for a proof.
+    Unproved { runs: u64, why: String, advice: ProofAdvice },
+    /// The replay has the violation.
+    Reproduces(Violation),
+    /// Another run has it. There is no counterexample if a handler is nondeterministic.
+    StillBreaks { violation: Violation, status: FixStatus, found: Option<Box<Finished>> },
+    /// The checks have not reached these goals.
+    Vacuous(Vec<String>),
+    /// The file is no run of this protocol, and there is no proof.
+    Stale(String),
+    /// The file is that of an undecided run, which is still undecided.
+    StillUndecided(Vec<Omission>),
+    /// Work is missing that no sample makes up for. Another violation may be `hiding` the file's.
+    Inconclusive { omitted: Vec<Omission>, hiding: Option<Box<Finished>> },
 }
 
 impl Judgement {
-    pub(super) fn new(replay: Replay) -> Judgement {
-        Judgement {
-            replay,
-            status: None,
-            evidence: Evidence { covered: REPLAYED.to_string(), ..Evidence::default() },
-            counterexample: None,
-            advice: None,
-            notes: Vec::new(),
-            remarks: Vec::new(),
-            is_still_undecided: false,
-            is_excluded: false,
-            stale: None,
-            runs: 0,
-            proved: Vec::new(),
-            unproved: None,
-        }
-    }
-
     pub(crate) fn passes(&self) -> bool {
-        self.evidence.verdict().holds()
+        matches!(
+            self,
+            Judgement::Unchallenged | Judgement::Proved { .. } | Judgement::Sampled { .. }
+        )
     }
 
-    /// Records work that is missing, and that no sample makes up for.
+    /// Records work that is missing, and that no sample makes up for. A violation stands all the same.
     pub(crate) fn omit(&mut self, omission: Omission) {
-        (self.status, self.advice) = (None, None);
-        if !self.evidence.omitted.contains(&omission) {
-            self.evidence.omitted.push(omission);
-        }
-    }
-
-    pub(super) fn refuse(&mut self, why: String) {
-        self.omit(Omission::Unchecked(why));
-    }
-
-    /// Records a failure if it happens in `scenario`, and an omission if not.
-    #[inline]
-    pub(super) fn confirm(
-        &mut self,
-        failure: Counterexample,
-        saved: &Counterexample,
-        scenario: &AnyScenario,
-        observer: &mut dyn Observer,
-    ) {
-        let violation = failure.failure(scenario);
-        match finish_again(failure, saved, scenario, observer) {
-            Ok(found) => self.add_failure(found.violation(), Some(found), saved),
-            Err(why) => self.omit(Omission::Unconfirmed { violation, why: why.to_string() }),
-        }
-    }
-
-    /// Records a confirmed failure. It has no counterexample if a handler is nondeterministic.
-    #[inline]
-    fn add_failure(
-        &mut self,
-        violation: Violation,
-        found: Option<Finished>,
-        saved: &Counterexample,
-    ) {
-        let Violation { invariant, reason, .. } = &violation;
-        let (steps, reason) = match &found {
-            Some(found) => (found.file.steps_taken(), violation.describe(&found.scenario)),
-            None => (0, reason.clone()),
-        };
-        if *invariant == saved.invariant || saved.breaks_nothing() {
-            self.status = Some(FixStatus::StillBreaks { steps, reason });
-            self.evidence.violation = Some(violation);
-        } else {
-            // A handler that panics, or is not deterministic, hides what would happen after it.
-            let why = format!("a violation of `{invariant}` may hide it: {reason}");
-            self.omit(Omission::Stopped(why));
-        }
-
-        if let Some(Finished { scenario, file, .. }) = &found {
-            self.add_drift_note(file, scenario);
-        }
-        self.counterexample = found;
-    }
-
-    /// Says so if the failure of `file` needs timers to drift from their delays.
-    #[inline]
-    pub(super) fn add_drift_note(&mut self, file: &Counterexample, scenario: &AnyScenario) {
-        let scenario = &file.failure(scenario).with_cuts(scenario);
-        let drift = drift_note(scenario, &file.invariant, &file.steps);
-        self.notes.extend(drift.map(|note| note.to_string()));
-    }
-
-    /// Adds the result of a check that the file needs.
-    #[inline]
-    pub(super) fn add_check(
-        &mut self,
-        fix: &FixRequest<'_>,
-        scope: Scope,
-        report: &Confirmed,
-        kept: &KeptFile,
-        observer: &mut dyn Observer,
-    ) {
-        let Confirmed { evidence, counterexample, facts, gaps, .. } = report;
-        if let Some(violation) = &evidence.violation {
-            // Out there, neither `next` nor a specification need be defined, so only a loop counts.
-            let has_loop = |found: &Finished| is_lasso(&found.file, &found.scenario);
-            if scope == Scope::Unbounded && !counterexample.iter().any(has_loop) {
-                self.unproved.get_or_insert((scope, ProofAdvice::default()));
-                return;
-            }
-
-            self.is_excluded = scope == Scope::Wider;
-            if scope == Scope::Unbounded {
-                self.notes.push("the scenario's bounds only hide that loop".to_string());
-            }
-            return match counterexample {
-                // Within the bounds of a trace, other things may happen after faults stop.
-                Some(Finished { file, .. }) if scope == Scope::Trace => self.confirm(
-                    file.clone(),
-                    &kept.file,
-                    &kept.own_scenario(fix.declared),
-                    observer,
-                ),
-                found => self.add_failure(violation.clone(), found.clone(), &kept.file),
-            };
-        }
-
-        let except = "apart from known violations; nothing after those was checked".to_string();
-        if report.has_known && !self.notes.contains(&except) {
-            self.notes.push(except);
-        }
-
-        self.runs += report.sampled.runs;
-        if let Some(omission) = report.cut_off_work() {
-            self.omit(omission.clone());
-        } else if !report.has_no_violation() {
-            match [&gaps.unreachable, &gaps.unreached].into_iter().find(|all| !all.is_empty()) {
-                Some(missed) => self.evidence.unreached = to_strings(missed),
-                None => self.refuse(gaps.uncovered.join("; ")),
-            }
-        } else if report.is_proved {
-            self.proved.push((scope, report.states));
-        } else if self.unproved.is_none() && scope != Scope::Outline {
-            let more_states =
-                !gaps.grows_forever && kept.file.run.is_none() && !fix.declared.lacks_scripts();
-            let has_bounds = scope == Scope::Declared && kept.file.run.is_none();
-            let bounds = if has_bounds { &facts.suggested_bounds[..] } else { &[] };
-            self.unproved = Some((scope, ProofAdvice { more_states, bounds: bounds.to_vec() }));
-        }
-
-        if scope == Scope::Declared {
-            let qualifies = |note: &&Note| {
-                note.is_about_unexercised() || matches!(note, Note::ReliesOnDelays(_))
-            };
-            let notes = facts.notes.iter().filter(qualifies);
-            self.remarks.extend(notes.map(Note::to_string));
-            self.remarks.extend(facts.summary.unexercised.iter().map(Missed::to_warning));
-        }
-    }
-
-    pub(super) fn has_proved(&self, scope: Scope) -> bool {
-        self.proved.iter().any(|(proved, _)| *proved == scope)
-    }
-
-    /// Says what was covered, and decides whether that is enough.
-    #[inline]
-    pub(super) fn conclude(&mut self, fix: &FixRequest<'_>, file: &Counterexample) {
-        let invariant = fix.declared.find_invariant(&file.invariant);
-        self.evidence.covered = match invariant.and_then(Invariant::convergence_rules) {
-            Some(_) => self.covered("on one schedule from each state of"),
-            None => self.covered("exhaustively within"),
-        };
-        if self.evidence.violation.is_some() || !self.evidence.omitted.is_empty() {
-            return;
-        }
-
-        // A request for causal delivery may be the only fix, and no file records it.
-        if fix.declared.document_invariant().is_some() {
-            self.notes.extend(fix.declared.protocol.assumes().map(|it| format!("assuming {it}")));
-        }
-        if !self.evidence.unreached.is_empty() {
-            return;
-        }
-
-        let Some((scope, advice)) = self.unproved.take() else {
-            let states = self.proved.iter().map(|(_, states)| states).sum();
-            self.status = Some(FixStatus::Fixed { states });
-            self.notes.extend(key_caveats(fix.declared).iter().map(Note::to_string));
-            return;
-        };
-        if let Some(why) = self.stale.take() {
-            self.refuse(why);
-            self.status = Some(FixStatus::Stale);
-            return;
-        }
-
-        self.status = Some(FixStatus::FixedAsDrawn { runs: self.runs });
-        self.notes.extend(fix.recheck.small_sample_note(file));
-        if !fix.recheck.accepts_sample {
-            let why = match file.run {
-                Some(_) => "a search cannot check progress within a time".to_string(),
-                None if advice.more_states => format!(
-                    "the search of {} does not end within {}",
-                    scope.describe(),
-                    pluralize(fix.recheck.max_states(fix.declared), "state")
-                ),
-                None if fix.declared.lacks_scripts() => {
-                    "no search sends generated requests".to_string()
+        match self {
+            Judgement::Reproduces(_) | Judgement::StillBreaks { .. } => {}
+            Judgement::StillUndecided(omitted) | Judgement::Inconclusive { omitted, .. } => {
+                if !omitted.contains(&omission) {
+                    omitted.push(omission);
                 }
-                None => format!("no search can cover {}", scope.describe()),
-            };
-            let why = format!("only a sample says that `{}` is fixed: {why}", file.invariant);
-            self.evidence.omitted.push(Omission::Pruned(why));
-            self.advice = Some(advice);
+            }
+            _ => {
+                let mut omitted = self.evidence(String::new()).omitted;
+                omitted.push(omission);
+                *self = Judgement::Inconclusive { omitted, hiding: None };
+            }
         }
     }
 
-    /// Says so if the violation remains only outside the scenario.
-    #[inline]
-    pub(super) fn explain_exclusion(&mut self, fix: &FixRequest<'_>, file: &Counterexample) {
-        let declared = fix.declared;
-        let lacks_something = || {
-            file.nodes > declared.nodes
-                || file.links != declared.links
-                || file.with_missing_faults(declared).is_some()
-                // A simulated run may always have exceeded the bounds.
-                || file.found_by == FoundBy::Explore
-                    && !declared.has_outline()
-                    && !contains(declared, &file.steps)
-        };
-        let is_in_declared =
-            self.status.is_some() && self.proved.is_empty() && self.unproved.is_none();
-        if self.evidence.violation.is_some()
-            && fix.claims_repair
-            && (self.is_excluded || !is_in_declared && lacks_something())
-        {
-            let note = "the scenario excludes this run, but that is no fix; if you have dropped \
-                        that case, remove the file";
-            self.notes.push(note.to_string());
+    pub(super) fn evidence(&self, covered: String) -> Evidence {
+        let mut evidence = Evidence { covered, ..Evidence::default() };
+        match self {
+            Judgement::Unchallenged | Judgement::Proved { .. } | Judgement::Sampled { .. } => {}
+            Judgement::Unproved { why, .. } => evidence.omitted.push(Omission::Pruned(why.clone())),
+            Judgement::Reproduces(violation) | Judgement::StillBreaks { violation, .. } => {
+                evidence.violation = Some(violation.clone());
+            }
+            Judgement::Vacuous(unreached) => evidence.unreached.clone_from(unreached),
+            Judgement::Stale(why) => evidence.omitted.push(Omission::Unchecked(why.clone())),
+            Judgement::StillUndecided(omitted) | Judgement::Inconclusive { omitted, .. } => {
+                evidence.omitted.clone_from(omitted);
+            }
+        }
+        evidence
+    }
+
+    /// Returns what looking for the violation again has found, if that has come to an end.
+    pub(crate) fn status(&self) -> Option<FixStatus> {
+        match *self {
+            Judgement::Proved { states } => Some(FixStatus::Fixed { states }),
+            Judgement::Sampled { runs } | Judgement::Unproved { runs, .. } => {
+                Some(FixStatus::FixedAsDrawn { runs })
+            }
+            Judgement::StillBreaks { ref status, .. } => Some(status.clone()),
+            Judgement::Stale(_) => Some(FixStatus::Stale),
+            _ => None,
         }
     }
 
-    /// `how` says what a search that has ended shows of the property.
-    fn covered(&self, how: &str) -> String {
-        let mut parts = Vec::new();
-        if let Some((first, _)) = self.proved.first() {
-            let others = if self.proved.len() > 1 { " and what else the file needs" } else { "" };
-            let states = self.proved.iter().map(|(_, states)| states).sum::<u64>();
-            let states = pluralize(states, "state");
-            parts.push(format!("{how} {}{others} ({states})", first.describe()));
+    /// Returns another run with the violation, or with one that may hide it.
+    pub(crate) fn counterexample(&self) -> Option<&Finished> {
+        match self {
+            Judgement::StillBreaks { found, .. } => found.as_deref(),
+            Judgement::Inconclusive { hiding, .. } => hiding.as_deref(),
+            _ => None,
         }
-        if self.runs > 0 {
-            parts.push(format!("in {}", pluralize(self.runs, "sampled run")));
-        }
-        if parts.is_empty() { REPLAYED.to_string() } else { parts.join(", and ") }
+    }
+
+    /// Returns what could turn the sample into a proof, if only that is missing.
+    pub(crate) fn advice(&self) -> Option<&ProofAdvice> {
+        if let Judgement::Unproved { advice, .. } = self { Some(advice) } else { None }
     }
 }

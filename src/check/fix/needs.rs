@@ -14,7 +14,7 @@ use crate::system::untyped::AnyScenario;
 pub(super) enum Scope {
     /// Only this one must reach the goals.
     Declared,
-    /// It has the nodes, links, scheduler, repeated inputs and kinds of fault that a file needs.
+    /// It has the nodes, links, scheduler, requests and kinds of fault that a file needs.
     Wider,
     /// Its bounds contain a trace that the declared ones exclude.
     Trace,
@@ -97,6 +97,7 @@ impl Case {
         let faults = |file: &Counterexample| (file.needs(), file.failure(ours).cuts());
 
         let is_alike = self.scope == other.scope
+            && this.requests == that.requests
             && this.invariant == that.invariant
             && faults(this) == faults(that)
             && settings(ours) == settings(theirs)
@@ -121,15 +122,21 @@ fn wider(fix: &FixRequest<'_>, declared: &AnyScenario, kept: &KeptFile) -> Optio
 
     wider = file.with_missing_kinds(wider.as_ref().unwrap_or(declared)).or(wider);
 
-    let protocol = kept.own_scenario(declared).protocol;
+    // The file's cluster may lack the targets of some requests.
+    let own = kept.own_scenario(declared);
+    if file.with_own_requests(&own).is_some() {
+        wider = file.with_own_requests(wider.as_ref().unwrap_or(declared)).or(wider);
+    }
+
+    let protocol = own.protocol;
     if protocol != declared.protocol {
         wider.get_or_insert_with(|| declared.clone()).protocol = protocol;
     }
 
     let lacks_repeats = file.simulation_in(declared).repeats() == Some(true)
-        && fix.request.simulates
-        && fix.request.repeats.is_none()
-        && !fix.request.repeats_in(declared).unwrap_or(declared.repeats());
+        && fix.settings.request.simulates
+        && fix.settings.request.repeats.is_none()
+        && !fix.settings.request.repeats_in(declared).unwrap_or(declared.repeats());
     if lacks_repeats {
         wider.get_or_insert_with(|| declared.clone()).simulation.repeats = Some(true);
     }

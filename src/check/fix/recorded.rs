@@ -1,8 +1,9 @@
 //! The first condition of a fix: the recorded run no longer violates its property.
 
+use std::borrow::Cow;
 use std::time::Duration;
 
-use crate::check::fix::{FixRequest, Judgement};
+use crate::check::fix::{FixRequest, Inquiry, Judgement, refused};
 use crate::counterexample::confirm::leaves_a_node_down;
 use crate::counterexample::{Counterexample, FileError, FoundBy};
 use crate::explain::label::{describe_refusal, describe_step};
@@ -33,7 +34,11 @@ impl KeptFile {
         declared: &AnyScenario,
         file_name: &str,
     ) -> Result<KeptFile, FileError> {
-        let file = file.moved_to(declared);
+        let mut file = file.moved_to(declared);
+        // A repair may decide a run whose steps stay the same.
+        if file.is_undecided() {
+            file.continuation = None;
+        }
         let restored = file.restore(declared.clone());
         file.validate(&AnyScenario { may_crash: None, ..restored.clone() }, file_name)?;
         let (protocol, bug) = (declared.protocol.clone(), declared.bug.clone());
@@ -41,7 +46,7 @@ impl KeptFile {
     }
 
     /// Returns the restored scenario with the faults of the file, and with the scheduler and the
-    /// Byzantine messages that its steps need. Its replays ignore the rules that merely exclude them.
+    /// Byzantine messages that its steps need. Its replays ignore the bound on clock skew.
     #[inline]
     pub(super) fn own_scenario(&self, declared: &AnyScenario) -> AnyScenario {
         let KeptFile { file, restored } = self;
@@ -55,8 +60,7 @@ impl KeptFile {
         }
         file.allow_its_crashes(&mut own);
 
-        let is_excluded = file.meets_new_rules(&own);
-        own.variant.step_rules = if is_excluded { StepRules::None } else { StepRules::OnStates };
+        own.variant.step_rules = StepRules::OnStates;
 
         let facts = file.failure(&own);
         let own = facts.for_replay(&own).into_owned();
@@ -66,35 +70,49 @@ impl KeptFile {
 
 /// Replays a file, and then follows its run as closely as the handlers allow.
 #[inline]
-pub(super) fn judge(
-    fix: &FixRequest<'_>,
-    kept: &KeptFile,
-    observer: &mut dyn Observer,
-) -> Judgement {
+pub(super) fn judge(fix: &FixRequest<'_>, kept: &KeptFile, observer: &mut dyn Observer) -> Inquiry {
     let KeptFile { file, restored } = kept;
-    let mut judgement = Judgement::new(replay(fix, file, restored));
-    if let Replay::Breaks { violation, .. } = &judgement.replay {
-        judgement.evidence.violation = Some(violation.clone());
-        judgement.add_drift_note(file, restored);
-        return judgement;
+    let mut inquiry = Inquiry::new(replay(fix, file, restored));
+    if let Replay::Breaks { violation, .. } = &inquiry.replay {
+        inquiry.judgement = Judgement::Reproduces(violation.clone());
+        let outdated = violation.outdated_run();
+        inquiry.notes.extend(outdated.map(|why| {
+            format!(
+                "the file's run after faults stop does not apply: {why}; a search has found another"
+            )
+        }));
+        inquiry.add_drift_note(file, restored);
+        return inquiry;
     }
 
     if file.breaks_nothing() {
-        judgement.evidence.covered = "as saved".to_string();
-    } else if KnownViolation::find(fix.known, restored, &file.failure(restored)).is_some() {
-        judgement.refuse("a known violation of the options includes that of the file".to_string());
+        inquiry.covered = "as saved".to_string();
+    } else if KnownViolation::find(&fix.settings.request.known, restored, &file.failure(restored))
+        .is_some()
+    {
+        inquiry.refuse("a known violation of the options includes that of the file".to_string());
     }
 
-    let own = &kept.own_scenario(fix.declared);
+    let mut own = kept.own_scenario(fix.declared);
+    let mut file = Cow::Borrowed(file);
+    if let Some(with_requests) = file.with_own_requests(&own) {
+        (own, file) = (with_requests, Cow::Owned(file.for_own_requests()));
+        inquiry.is_excluded = true;
+    } else if file.lacks_clients_in(&own) {
+        let why = "the scenario has fewer clients than the stalled run, and the file is too old to have \
+                   their requests: keep the clients, or remove the file";
+        inquiry.refuse(why.to_string());
+    }
+    let (file, own) = (&*file, &own);
     let divergence = match replay(fix, file, own) {
         Replay::Breaks { steps, violation } => {
-            judgement.is_excluded = true;
-            if let Replay::WentAnotherWay(refused) = &judgement.replay {
-                let (step, why) = describe_divergence(file, restored, refused);
-                judgement.notes.push(format!("{step} cannot happen in the scenario: {why}"));
+            inquiry.is_excluded = true;
+            if let (Replay::WentAnotherWay(divergence), None) = (&inquiry.replay, &file.run) {
+                let (step, why) = describe_divergence(file, restored, divergence);
+                inquiry.notes.push(format!("{step} cannot happen in the scenario: {why}"));
             }
-            judgement.confirm(file.ending_at(steps, &violation), file, own, observer);
-            return judgement;
+            inquiry.confirm(file.ending_at(steps, &violation), file, own, observer);
+            return inquiry;
         }
         Replay::RanToEnd => None,
         Replay::WentAnotherWay(divergence) => Some(divergence),
@@ -107,35 +125,40 @@ pub(super) fn judge(
     {
         let why = "the file ends with a node down, and is too old to say whether it restarts: keep \
                    the scenario's crashes and restarts, or remove the file";
-        judgement.refuse(why.to_string());
+        inquiry.refuse(why.to_string());
     }
 
     match (divergence, &file.run) {
-        (Some(divergence), _) => follow(fix, file, own, &divergence, &mut judgement, observer),
-        (None, Some(_)) if own.variant.step_rules == StepRules::None => {
-            let why = "the scenario has a new input guard or timing assumption, which may only exclude \
-                       the stalled run; if you have dropped that case, remove the file";
-            judgement.refuse(why.to_string());
-        }
-        (None, Some(stall)) => repeat_plan(stall, file, own, &mut judgement, observer),
-        (None, None) => continue_undecided(file, own, &mut judgement, observer),
+        (Some(divergence), _) => follow(fix, file, own, &divergence, &mut inquiry, observer),
+        (None, Some(stall)) => repeat_plan(stall, file, own, &mut inquiry, observer),
+        (None, None) => continue_undecided(file, own, &mut inquiry, observer),
     }
-    if judgement.replay == Replay::RanToEnd && !fix.claims_repair {
-        judgement.notes.extend(file.former_cause(restored));
+    // The checks may still find a violation, so they come first.
+    if inquiry.passes() {
+        inquiry.is_excluded = false;
+        inquiry.refusal = refused::find(fix, file, own, observer);
     }
-    judgement
+    if inquiry.replay == Replay::RanToEnd && !fix.claims_repair {
+        inquiry.notes.extend(file.former_cause(restored));
+    }
+    inquiry
 }
 
 /// Replays a file. After a repair, a failure counts only if its engine could still have it.
 #[inline]
-fn replay(fix: &FixRequest<'_>, file: &Counterexample, scenario: &AnyScenario) -> Replay {
+pub(super) fn replay(
+    fix: &FixRequest<'_>,
+    file: &Counterexample,
+    scenario: &AnyScenario,
+) -> Replay {
     let replay = file.replayed(scenario);
     let (Replay::Breaks { steps, violation }, true) = (&replay, fix.claims_repair) else {
         return replay;
     };
     // The checks say that a known violation hides what would follow it.
-    let is_known =
-        |failure: &Violation| KnownViolation::find(fix.known, scenario, failure).is_some();
+    let is_known = |failure: &Violation| {
+        KnownViolation::find(&fix.settings.request.known, scenario, failure).is_some()
+    };
     if is_known(violation) && !is_known(&file.failure(scenario)) && !file.has_same_words(violation)
     {
         return Replay::RanToEnd;
@@ -158,7 +181,7 @@ fn replay(fix: &FixRequest<'_>, file: &Counterexample, scenario: &AnyScenario) -
 fn continue_undecided(
     file: &Counterexample,
     own: &AnyScenario,
-    judgement: &mut Judgement,
+    inquiry: &mut Inquiry,
     observer: &mut dyn Observer,
 ) {
     if !file.is_undecided() {
@@ -168,10 +191,11 @@ fn continue_undecided(
         Ok(None) => {}
         Ok(Some(trace)) => {
             let (invariant, why) = (file.invariant.clone(), trace.cause(own));
-            judgement.is_still_undecided = true;
-            judgement.omit(Omission::Recovery { invariant, why });
+            inquiry.omit(Omission::Recovery { invariant, why });
+            inquiry.judgement =
+                Judgement::StillUndecided(inquiry.judgement.evidence(String::new()).omitted);
         }
-        Err(reason) => judgement.omit(Omission::Stopped(reason)),
+        Err(reason) => inquiry.omit(Omission::Stopped(reason)),
     }
 }
 
@@ -182,19 +206,19 @@ fn follow(
     file: &Counterexample,
     own: &AnyScenario,
     divergence: &ReplayDivergence,
-    judgement: &mut Judgement,
+    inquiry: &mut Inquiry,
     observer: &mut dyn Observer,
 ) {
     let (step, why) = describe_divergence(file, own, divergence);
     if file.run.is_some() {
-        return judgement.refuse(format!("does not reach `{}`: {why}", file.invariant));
+        return inquiry.refuse(format!("does not reach `{}`: {why}", file.invariant));
     }
     if file.breaks_nothing() {
-        return judgement.refuse(format!("{step} cannot happen any more: {why}"));
+        return inquiry.refuse(format!("{step} cannot happen any more: {why}"));
     }
 
     if !has_cause(&file.steps, divergence) {
-        judgement.stale = Some(format!(
+        inquiry.stale = Some(format!(
             "the file is stale: {step} cannot happen, and nothing before leads to it; \
              find the violation again, or remove the file"
         ));
@@ -205,28 +229,28 @@ fn follow(
     if !seems_within_constraint(&own.clone().configured(&file.protocol), &file.steps) {
         near.variant.ignores_constraints = true;
     }
-    let walks = fix.recheck.runs_near_trace();
+    let walks = fix.settings.effort.runs_near_trace();
     let walk = || walk_near(&near, &file.steps, &file.invariant, walks);
     match observer.interrupt(Duration::ZERO).run(walk) {
         Ok(Ok(Some((steps, failure))))
-            if KnownViolation::find(fix.known, own, &failure).is_none() =>
+            if KnownViolation::find(&fix.settings.request.known, own, &failure).is_none() =>
         {
             let found = Counterexample { steps, ..file.with_failure(&failure) };
-            judgement.confirm(found, file, own, observer);
+            inquiry.confirm(found, file, own, observer);
         }
         Ok(Ok(_)) => {}
         Ok(Err(_)) => {
             let why = "near the saved trace, a sampled schedule had not recovered at its limit \
                        (RecoveryConfig::timeouts for each node)";
             let (invariant, why) = (file.invariant.clone(), why.to_string());
-            judgement.omit(Omission::Recovery { invariant, why });
+            inquiry.omit(Omission::Recovery { invariant, why });
         }
-        Err(reason) => judgement.omit(Omission::Stopped(reason)),
+        Err(reason) => inquiry.omit(Omission::Stopped(reason)),
     }
 }
 
 /// Names the step that cannot happen, and says why.
-fn describe_divergence(
+pub(super) fn describe_divergence(
     file: &Counterexample,
     scenario: &AnyScenario,
     ReplayDivergence { at, step, why, .. }: &ReplayDivergence,
@@ -242,18 +266,18 @@ fn repeat_plan(
     stall: &Rerun,
     file: &Counterexample,
     own: &AnyScenario,
-    judgement: &mut Judgement,
+    inquiry: &mut Inquiry,
     observer: &mut dyn Observer,
 ) {
     match observer.interrupt(Duration::ZERO).run(|| stall.still_failing(own, &file.invariant)) {
-        Ok(None) => judgement.runs += Rerun::REPETITIONS,
+        Ok(None) => inquiry.runs += Rerun::REPETITIONS,
         Ok(Some((run, failure))) => {
             let note =
                 format!("that is run {}: the file's plan, with other random choices", run.run);
-            judgement.notes.push(note);
+            inquiry.notes.push(note);
             let found = Counterexample { run: Some(run), ..file.with_failure(&failure) };
-            judgement.confirm(found, file, own, observer);
+            inquiry.confirm(found, file, own, observer);
         }
-        Err(reason) => judgement.omit(Omission::Stopped(reason)),
+        Err(reason) => inquiry.omit(Omission::Stopped(reason)),
     }
 }

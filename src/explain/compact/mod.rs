@@ -19,7 +19,7 @@ use crate::explain::renderer::{Renderer, render_with};
 use crate::explain::stall::{COMPACT_STEPS, RenderedRun};
 use crate::protocol::StateView;
 use crate::protocol::asides::Aside;
-use crate::recovery::UndecidedTrace;
+use crate::recovery::{FailingRun, UndecidedTrace};
 use crate::scenario::InvariantKind;
 use crate::simulate::Rerun;
 use crate::system::SearchState;
@@ -131,6 +131,7 @@ impl CompactDiagram {
         scenario: &AnyScenario,
         steps: &[AnyStep],
         invariant: Option<&str>,
+        stored: Option<FailingRun>,
     ) -> CompactDiagram {
         let declared = invariant.and_then(|name| scenario.find_invariant(name));
         let kind = declared.map(|found| found.kind());
@@ -160,7 +161,7 @@ impl CompactDiagram {
         };
         let wording = Wording::Described { violated: invariant };
         let ((mut trace, mut world), run) =
-            render_with(scenario, steps, invariant, wording, &mut take);
+            render_with(scenario, steps, invariant, stored, wording, &mut take);
         continuation::append_continuation(scenario, &mut trace, &mut world, wording);
 
         let needless_losses = declared.zip(run.as_ref()).map_or(Vec::new(), |(invariant, run)| {

@@ -76,19 +76,6 @@ const REWORDED: [(&str, &str); 7] = [
     (" for ever (", " forever ("),
     (" after the storm: ", " after faults stop; expected: "),
 ];
-/// Parts of the reasons in which the bundled models quoted `Debug` output.
-const LEGACY_DUMPS: [&str; 10] = [
-    "Request { client: c",
-    "Entry { term: Term(",
-    "Configuration { voters: [",
-    "Applied { machine: ",
-    "(the term before it, and what it says)",
-    ", and its past {",
-    "} means ",
-    ", and one has ",
-    "}, and n",
-    " hold NoOp: ",
-];
 
 /// What a file of format 1 says about its violation.
 pub(crate) struct Read {
@@ -167,6 +154,7 @@ fn with_kind(mut details: Details, reason: &str, kind: ViolationKind) -> Details
             could_recover: false,
             replaces: None,
             had_drops: false,
+            outdated: None,
         },
     };
     details.context = Context::Recovery(Box::new(run));
@@ -236,6 +224,7 @@ fn take_recovery(rest: &mut &str) -> Option<Unrecovering> {
         could_recover: before.is_some(),
         replaces: None,
         had_drops: false,
+        outdated: None,
     })
 }
 
@@ -305,26 +294,16 @@ fn between<'a>(text: &'a str, (open, close): (&str, &str)) -> Option<(&'a str, &
 pub(crate) struct FormerWording;
 
 impl FormerWording {
-    /// Returns whether an earlier release may have recorded `found` as `recorded`. The reasons of
-    /// bundled models have changed more, and `abbreviate` is the notation of diagrams.
+    /// Returns whether an earlier release may have recorded `found` as `recorded`.
     #[inline]
-    pub(crate) fn may_become(
-        self,
-        (recorded, found): (&Violation, &Violation),
-        is_bundled: bool,
-        abbreviate: fn(&str) -> String,
-    ) -> bool {
-        let (then, now) = (&reworded(&recorded.reason), &found.reason);
-        let reads_alike = [&recorded.reason, then].iter().any(|it| found.reads_as(it))
-            || is_bundled
-                && (restates_dump(now, then)
-                    || restates_merge_law(now, then)
-                    || [then, &abbreviate(then)].iter().any(|it| is_renamed(it, now)));
+    pub(crate) fn may_become(self, recorded: &Violation, found: &Violation) -> bool {
+        let reads_alike =
+            found.reads_as(&recorded.reason) || found.reads_as(&reworded(&recorded.reason));
         let replaced = found.unrecovering().and_then(|run| run.replaces.as_ref());
 
         reads_alike && recorded.signature() == found.signature()
             || has_other_facts(recorded, found)
-            || replaced.is_some_and(|it| self.may_become((recorded, it), is_bundled, abbreviate))
+            || replaced.is_some_and(|it| self.may_become(recorded, it))
     }
 }
 
@@ -372,80 +351,27 @@ pub(super) fn reworded(recorded: &str) -> String {
     REWORDED.iter().fold(recorded.to_string(), |text, (former, now)| text.replace(former, now))
 }
 
-/// Returns whether a bundled model's reason is the `recorded` one, apart from the names that a read
-/// of a counter and an empty set of updates have been given since.
-fn is_renamed(recorded: &str, reason: &str) -> bool {
-    let mut renamed = recorded.replace("Add(0)", "Read").replace("seen ,", "seen nothing,");
-    if renamed.contains(" has seen ") && renamed.ends_with(' ') {
-        renamed += "nothing";
-    }
-    recorded == reason || renamed == reason
-}
-
-/// Returns whether both name the same law of merging, and `recorded` quotes the two states.
-fn restates_merge_law(reason: &str, recorded: &str) -> bool {
-    let law = recorded.split_once(": it makes ").map(|(law, _)| law);
-    law.is_some_and(|law| law.starts_with("merging is not ") && reason.starts_with(law))
-}
-
-/// Returns whether `recorded` has one of the [`LEGACY_DUMPS`], and `reason` is a sentence about the
-/// same numbers, clients and nodes. It may name nodes where the dump named none.
-fn restates_dump(reason: &str, recorded: &str) -> bool {
-    fn values(text: &str) -> Vec<&str> {
-        let words = text.split(|ch: char| !ch.is_alphanumeric());
-        words.filter(|word| word.ends_with(|ch: char| ch.is_ascii_digit())).collect()
-    }
-    let is_dump = |text: &str| LEGACY_DUMPS.iter().any(|part| text.contains(part));
-    let known = values(recorded);
-    let has_nodes = known.iter().any(|value| value.starts_with('n'));
-    let is_known = |value: &&str| known.contains(value) || !has_nodes && value.starts_with('n');
-    let stated = values(reason);
-    is_dump(recorded) && !is_dump(reason) && !stated.is_empty() && stated.iter().all(is_known)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn matches(is_bundled: bool, recorded: &str, now: &str) -> bool {
-        let [recorded, now] = [recorded, now].map(|reason| Violation::new("safe", reason));
-        FormerWording.may_become((&recorded, &now), is_bundled, str::to_string)
+    fn matches(recorded: &str, now: &str) -> bool {
+        FormerWording.may_become(&Violation::new("safe", recorded), &Violation::new("safe", now))
     }
 
     #[test]
     fn reasons_match_those_that_earlier_releases_worded_differently() {
         for (reason, recorded) in [
             ("not within 2s after faults stop; expected: A.", "not within 2s after the storm: A."),
-            (
-                "n1 lacks request 0 of c2, which was acknowledged",
-                "Request { client: c2, serial: Serial(0) } was acknowledged and is gone",
-            ),
             ("task 2 at a.rs:70: empty", "task 2 at a.rs:9: empty"),
             ("a run loops forever (2 steps): a", "a run loops for ever (2 steps): a"),
+            (
+                "c2: Read → 0 is impossible in every order of the operations: it can only return 1",
+                "c2: Read → 0 cannot be placed: the only answer possible here is 1",
+            ),
         ] {
-            assert!(matches(true, recorded, reason));
-            assert!(!matches(true, recorded, &reason.replace('2', "3")));
+            assert!(matches(recorded, reason));
+            assert!(!matches(recorded, &reason.replace('2', "3")));
         }
-    }
-
-    #[test]
-    fn reasons_match_those_that_were_reworded_for_newcomers() {
-        let placed = "c2: Add(0) → 0 cannot be placed: the only answer possible here is 1";
-        let now =
-            "c2: Read → 0 is impossible in every order of the operations: it can only return 1";
-        assert!(matches(true, placed, now));
-        assert!(matches(false, &placed.replace("Add(0)", "Read"), now));
-        assert!(!matches(true, placed, &now.replace('1', "3")));
-
-        let dump = "merging is not commutative: it makes A, or B";
-        assert!(matches(true, dump, "merging is not commutative: merge(n0, n1) differs"));
-        assert!(!matches(true, dump, "merging is not monotone: merge(n0, n1) differs"));
-    }
-
-    #[test]
-    fn only_a_bundled_model_restates_a_dump() {
-        let (recorded, now) = ("n0 has {1}, and n1 has {2}", "n1 has lost write 2");
-        assert!(matches(true, recorded, now));
-        assert!(!matches(false, recorded, now));
     }
 }

@@ -169,6 +169,7 @@ mod tests {
             could_recover: false,
             replaces: None,
             had_drops: false,
+            outdated: None,
         })
     }
 

@@ -124,6 +124,8 @@ pub(crate) struct Unrecovering {
     /// Whether earlier releases may have counted more steps in its loop, which dropped the messages
     /// to nodes that are down. No file records it.
     pub(crate) had_drops: bool,
+    /// If a search has found this run in place of the one that a file stores, why that does not apply.
+    pub(crate) outdated: Option<String>,
 }
 
 /// The messages in flight that a run loses when faults stop.
@@ -376,6 +378,18 @@ impl Violation {
             Context::Recovery(run) => Some(run),
             Context::Steps | Context::Repetition(_) => None,
         }
+    }
+
+    /// Returns why the run that a file stores does not apply, if a search has found this one instead.
+    pub(crate) fn outdated_run(&self) -> Option<&str> {
+        self.unrecovering()?.outdated.as_deref()
+    }
+
+    pub(crate) fn in_place_of_stored_run(mut self, why: String) -> Violation {
+        if let Context::Recovery(run) = &mut self.details.context {
+            run.outdated = Some(why);
+        }
+        self
     }
 
     /// Returns the links that stay cut after faults stop.

@@ -139,12 +139,22 @@ pub(crate) struct FindingCheck {
     /// The number of runs that it took to find, if that exceeds the number of its own run.
     #[serde(rename = "runs_to_find", skip_serializing_if = "is_default")]
     pub(crate) effort_to_find: Option<u64>,
-    /// The number of input guards and timing assumptions in its scenario.
-    #[serde(skip_serializing_if = "is_default")]
-    pub(crate) rules: usize,
-    /// If there are any, a digest of the states of its run.
-    #[serde(skip_serializing_if = "is_default")]
-    pub(crate) states: Option<u32>,
+    /// Files of 0.2.0 have these two, which nothing reads.
+    #[serde(skip_serializing)]
+    pub(crate) rules: Unused,
+    #[serde(skip_serializing)]
+    pub(crate) states: Unused,
+}
+
+/// A number that a file may have, and that is forgotten.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Deserialize)]
+#[serde(from = "u64")]
+pub(crate) struct Unused;
+
+impl From<u64> for Unused {
+    fn from(_: u64) -> Unused {
+        Unused
+    }
 }
 
 impl Violation {

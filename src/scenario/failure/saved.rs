@@ -190,6 +190,7 @@ impl Details {
                     could_recover,
                     replaces: None,
                     had_drops: false,
+                    outdated: None,
                 };
                 Context::Recovery(Box::new(run))
             }

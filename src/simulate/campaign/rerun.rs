@@ -7,6 +7,7 @@ use crate::scenario::Violation;
 use crate::simulate::plan::strategy::shortest_fault_phase;
 use crate::simulate::plan::traits::RunTraits;
 use crate::simulate::run::PreparedScenario;
+use crate::simulate::run::clients::GeneratedRequests;
 use crate::simulate::run::deadline::{Stall, TIMEOUT_FACTOR};
 use crate::simulate::run::outcome::Outcome;
 use crate::simulate::run::stalls::RunRules;
@@ -198,6 +199,28 @@ impl Rerun {
     fn plan_with_todays_deadline(&self) -> Plan {
         let rules = PlanRules { strict_deadline: false, ..self.plan.rules };
         Plan { rules, ..self.plan.clone() }
+    }
+
+    /// Returns the run with the loss that only `scenario` has allowed as a rule of its plan.
+    pub(crate) fn stating_rules_of(mut self, scenario: &AnyScenario) -> Rerun {
+        self.plan.rules.loses_when_down |= scenario.allows_loss()
+            && !scenario.runtime_kind().is_programs()
+            && !self.plan.has_loss()
+            && self.plan.faults.iter().any(|timed| timed.fault.is_crash() && !timed.is_permanent());
+        self
+    }
+
+    /// Repeats the run up to its timeout, and returns the requests of the clients that have no script.
+    pub(crate) fn generated_requests(
+        &self,
+        scenario: &AnyScenario,
+        goal: &str,
+    ) -> GeneratedRequests {
+        PreparedScenario::with_rules(scenario, RunRules::UNTIL_TIMEOUT).generated_requests(
+            &self.plan,
+            self.key(),
+            goal,
+        )
     }
 
     pub(crate) fn key(&self) -> RunKey {

@@ -32,6 +32,9 @@ pub struct PlanRules {
     /// Whether a node's timers may overtake each other when a timing assumption releases them.
     #[serde(skip_serializing_if = "is_default")]
     pub(crate) polls_in_any_order: bool,
+    /// Whether a message to a node that is down is lost, even if the scenario allows no loss.
+    #[serde(skip_serializing_if = "is_default")]
+    pub(crate) loses_when_down: bool,
 }
 
 impl PlanRules {
@@ -44,5 +47,6 @@ impl PlanRules {
         strict_deadline: true,
         waits_for_down_nodes: true,
         polls_in_any_order: true,
+        loses_when_down: false,
     };
 }

@@ -1,6 +1,9 @@
 //! The clients of a run: when they send, retry and give up requests.
 
+use std::collections::BTreeMap;
+
 use crate::protocol::{ClientId, Node, NodeId, Span};
+use crate::scenario::To;
 use crate::scenario::clients::ClientRule;
 use crate::simulate::plan::idle::SHORTEST_GAP;
 use crate::simulate::run::event_queue::SimEvent;
@@ -9,8 +12,8 @@ use crate::simulate::run::sessions::Sessions;
 use crate::simulate::run::{PreparedScenario, Run};
 use crate::simulate::{Plan, RunKey};
 use crate::system::Unaccepted;
-use crate::system::untyped::AnyScenario;
-use crate::system::untyped::numbered_cluster::{AnyRequest, ClusterEvent};
+use crate::system::untyped::numbered_cluster::{AnyRequest, ClusterEvent, RecordLevel};
+use crate::system::untyped::{AnyScenario, Value};
 use crate::system::waiting::RequestLog;
 use crate::util::random::{below, chance, exponential};
 
@@ -30,6 +33,26 @@ pub(super) fn healed_think(scenario: &AnyScenario) -> Span {
     }
 }
 
+/// By client and number: the target and the input that were last offered for a request.
+pub(crate) type GeneratedRequests = BTreeMap<(ClientId, u32), (To, Value)>;
+
+impl PreparedScenario<'_> {
+    /// Repeats a run, and returns the requests of the clients that have no script.
+    pub(in crate::simulate) fn generated_requests(
+        &self,
+        plan: &Plan,
+        key: RunKey,
+        only: &str,
+    ) -> GeneratedRequests {
+        let mut cluster =
+            self.clusters.create(key.streams(), Some(only), RecordLevel::Nothing, None);
+        let mut run = Run::new(self, &mut *cluster, plan, key, Some(only));
+        run.clients.generated = Some(GeneratedRequests::new());
+        run.execute();
+        run.clients.generated.take().unwrap_or_default()
+    }
+}
+
 /// The clients of a run.
 pub(super) struct Clients {
     pub(super) rule: ClientRule,
@@ -38,6 +61,8 @@ pub(super) struct Clients {
     pub(super) sessions: Option<Sessions>,
     /// Their inputs, if those come from a strategy.
     pub(super) random: Option<RandomClients>,
+    /// The requests that come from no script, if they are recorded.
+    pub(super) generated: Option<GeneratedRequests>,
     /// The nodes that would accept the current request.
     pub(super) acceptors: Vec<NodeId>,
     pub(super) unaccepted: Unaccepted,
@@ -65,6 +90,7 @@ impl Clients {
             cursors: vec![ClientCursor::default(); count],
             sessions,
             random,
+            generated: None,
             acceptors: Vec::new(),
             unaccepted: Unaccepted::of_simulation(scenario),
             log: scenario.waits_without_retries().then(|| RequestLog::new(scenario)),
@@ -274,7 +300,7 @@ impl Run<'_> {
         if self.clients.random.as_ref().is_some_and(|it| it.inputs.has_client(client)) {
             return self.find_random_input(client, request);
         }
-        let cursor = &mut self.clients.cursors[usize::from(client.0)];
+        let cursor = &self.clients.cursors[usize::from(client.0)];
         let attempt = Some((request, self.outcome.tally.steps));
         // Only a step changes a node, but a message can be lost without one.
         if cursor.refused == attempt && !self.scenario.guard_reads_messages() {
@@ -282,18 +308,36 @@ impl Run<'_> {
             return true;
         }
 
-        let acceptors = &mut self.clients.acceptors;
-        acceptors.clear();
+        self.clients.acceptors.clear();
         let exists = if self.scenario.simulation.generates_requests() {
-            self.cluster.generate_request(AnyRequest::Next(client, request), acceptors)
+            self.generate_request(AnyRequest::Next(client, request))
         } else if let Some((to, input)) = self.scenario.next_input(client, request as u16) {
-            self.cluster.offer(*to, input, acceptors);
+            self.cluster.offer(*to, input, &mut self.clients.acceptors);
             true
         } else {
             false
         };
-        cursor.refused = if exists && acceptors.is_empty() { attempt } else { None };
+        let is_refused = exists && self.clients.acceptors.is_empty();
+        self.clients.cursors[usize::from(client.0)].refused =
+            if is_refused { attempt } else { None };
         exists
+    }
+
+    /// Like [`find_acceptors`](Self::find_acceptors), for a request that the scenario's function makes.
+    pub(super) fn generate_request(&mut self, request: AnyRequest) -> bool {
+        if let Some(generated) = &mut self.clients.generated {
+            let (protocol, config) = (&self.scenario.protocol, &self.scenario.simulation);
+            let id = match request {
+                AnyRequest::Next(client, number) => (client, number),
+                AnyRequest::Sampled(operation) => (operation.client, operation.number),
+            };
+            let made = match (request, &config.operations) {
+                (AnyRequest::Sampled(operation), Some(all)) => (all.request)(protocol, &operation),
+                _ => config.request.and_then(|make| make(protocol, id.0, id.1)),
+            };
+            generated.extend(made.map(|made| (id, made)));
+        }
+        self.cluster.generate_request(request, &mut self.clients.acceptors)
     }
 
     /// Called before a node gets a request that is no retry.

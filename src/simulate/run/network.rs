@@ -79,7 +79,7 @@ impl<'a> RunNetwork<'a> {
             has_tcp: scenario.has_tcp(),
             tracks_in_flight: scenario.reads_messages(),
             loses_when_down: scenario.allows_loss()
-                || plan.has_loss() && !scenario.has_connections(),
+                || (plan.has_loss() || plan.rules.loses_when_down) && !scenario.has_connections(),
             forgery_rate: None,
             pending_receivers: 0,
             to_duplicate: Vec::new(),

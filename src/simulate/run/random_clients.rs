@@ -114,6 +114,9 @@ impl Run<'_> {
                 return false;
             };
             self.cluster.offer(*to, input, &mut clients.acceptors);
+            if let Some(generated) = &mut clients.generated {
+                generated.insert((client, request), (*to, input.clone()));
+            }
             if is_retry || !clients.acceptors.is_empty() {
                 break;
             }

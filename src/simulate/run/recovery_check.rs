@@ -2,7 +2,7 @@
 
 use crate::protocol::cuts::Cuts;
 use crate::protocol::{Links, NodeId};
-use crate::recovery::{Origin, Recovery, SHORTENING_STATES, UndecidedTrace, sample_failure};
+use crate::recovery::{Origin, Query, SHORTENING_STATES, UndecidedTrace, sample_failure};
 use crate::scenario::{InvariantKind, NodeBits, Violation};
 use crate::simulate::plan::permanent_cuts;
 use crate::simulate::plan::traits::RunTraits;
@@ -128,7 +128,7 @@ impl PreparedScenario<'_> {
                 cuts = vec![planned];
             }
             cuts.into_iter().find_map(|cuts| {
-                Recovery::new(&case, invariant, cuts).undecided_run(Origin::State(&state))
+                Query { scenario: &case, invariant, cuts }.undecided_run(Origin::State(&state))
             })
         })?;
         let simulated = Some(key.streams());

@@ -313,7 +313,7 @@ impl Run<'_> {
         let Session { number, request, .. } = self.sessions().sessions[usize::from(client.0)];
         let Some(OpenRequest { operation, key, .. }) = request else { return false };
         let sampled = SampledOperation { client, number, operation, key };
-        self.cluster.generate_request(AnyRequest::Sampled(sampled), &mut self.clients.acceptors)
+        self.generate_request(AnyRequest::Sampled(sampled))
     }
 
     /// Returns when the session retries or gives up, whichever is first.

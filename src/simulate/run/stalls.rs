@@ -20,6 +20,8 @@ pub(in crate::simulate) struct RunRules {
 impl RunRules {
     pub(in crate::simulate) const CURRENT: RunRules =
         RunRules { ticks_when_idle: true, waits_until_stuck: true, skips_ticks: true };
+    pub(in crate::simulate) const UNTIL_TIMEOUT: RunRules =
+        RunRules { waits_until_stuck: false, ..RunRules::CURRENT };
     /// Earlier releases also decided by these.
     pub(in crate::simulate) const SAVED: RunRules =
         RunRules { ticks_when_idle: false, waits_until_stuck: false, skips_ticks: true };
@@ -57,6 +59,6 @@ impl PreparedScenario<'_> {
         if saved.stall.is_some_and(|saved| saved.missed == stall.missed) {
             return (result, journal);
         }
-        (result, repeat(RunRules { waits_until_stuck: false, ..self.rules }).1)
+        (result, repeat(RunRules::UNTIL_TIMEOUT).1)
     }
 }

@@ -50,7 +50,6 @@ pub(crate) trait ErasedProtocol: RuntimeHooks<AnyProtocol> + Debug + Send + Sync
     fn digest(&self) -> u64;
     /// Returns the sizes of a node and of a message in bytes, excluding heap memory.
     fn sizes(&self) -> (usize, usize);
-    fn type_name(&self) -> &'static str;
     /// Starts a node.
     fn start(&self, out: &mut AnyOutbox) -> AnyState;
     /// Calls the handler for an occurrence at a node.
@@ -146,11 +145,6 @@ impl AnyProtocol {
     /// Returns the sizes of a node and of a message in bytes, excluding heap memory.
     pub(crate) fn sizes(&self) -> (usize, usize) {
         self.0.sizes()
-    }
-
-    /// Returns the name of the protocol's own type.
-    pub(crate) fn type_name(&self) -> &'static str {
-        self.0.type_name()
     }
 
     /// Returns the factory of simulated clusters for a scenario of this protocol.

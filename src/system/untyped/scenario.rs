@@ -10,7 +10,7 @@ use crate::protocol::{Data, Node, NodeId, Nodes, Protocol, Saved, Shared, Step, 
 use crate::scenario::invariant::lift_check;
 use crate::scenario::simulation::ClientRequest;
 use crate::scenario::{
-    ClientScript, EventUse, NodesFn, Operations, Scenario, SimulationConfig, TypedParts,
+    ClientScript, EventUse, NodesFn, Operations, Scenario, SimulationConfig, StepRules, TypedParts,
 };
 use crate::system::untyped::saved_values::{Codec, TypedCodec};
 use crate::system::untyped::value::{AnyState, Value};
@@ -119,7 +119,7 @@ pub(super) fn typed_scenario<P: Protocol>(
         simulation.progress = None;
     }
 
-    erased.with_parts(TypedParts {
+    let mut scenario = erased.with_parts(TypedParts {
         protocol: declared.protocol.clone(),
         timers: declared.timers.clone(),
         timing_assumptions: declared.timing_assumptions.clone(),
@@ -135,7 +135,11 @@ pub(super) fn typed_scenario<P: Protocol>(
         waypoints: Vec::new(),
         simulation,
         typed_events: None,
-    })
+    });
+    if erased.variant.step_rules == StepRules::OfDetector {
+        scenario.keep_only_detector_rule();
+    }
+    scenario
 }
 
 /// Erases the type of nodes.

@@ -95,10 +95,6 @@ impl<P: Protocol> ErasedProtocol for Typed<P> {
         (size_of::<Node<P>>(), size_of::<P::Message>())
     }
 
-    fn type_name(&self) -> &'static str {
-        std::any::type_name::<P>()
-    }
-
     fn start(&self, out: &mut AnyOutbox) -> AnyState {
         let me = out.me();
         let clock = out.clock();

@@ -1,12 +1,11 @@
 //! Judges whether the violations of regression files are gone.
 
-use crate::check::fix::{FixRequest, Judgement, KeptFile};
+use crate::check::fix::{FixRequest, Inquiry, Judgement, KeptFile};
 use crate::counterexample::FoundBy;
 use crate::counterexample::finish::Finished;
 use crate::report::ProofAdvice;
 use crate::report::limitations::scenario_notes;
 use crate::scenario::verdict::Verdict;
-use crate::shrink::FixStatus;
 use crate::system::Replay;
 use crate::system::replay::exceeded_bounds;
 use crate::system::untyped::AnyScenario;
@@ -31,7 +30,8 @@ pub(super) fn objections(
     let mut objections = Vec::new();
     for declared in scenarios {
         if files.iter().any(|saved| std::ptr::eq(saved.declared, declared)) {
-            let fix = options.for_fix(declared, timer_type, environment)?;
+            let settings = options.for_fix(declared, environment)?;
+            let fix = FixRequest::new(declared, timer_type, &settings);
             let observers = TestObservers::new(&declared.name, options, environment);
             objections.extend(check_fix(&fix, observers, files));
         }
@@ -61,33 +61,29 @@ fn check_fix(
         }
     }
 
-    let judgements = fix.check(&kept, &mut observers);
-    let results = files.iter().zip(&kept).zip(judgements);
+    let inquiries = fix.check(&kept, &mut observers);
+    let results = files.iter().zip(&kept).zip(inquiries);
     let (passed, failed): (Vec<_>, Vec<_>) = results.partition(|(_, it)| it.passes());
     objections.extend(failed.into_iter().map(|((saved, kept), it)| objection(saved, kept, it)));
 
     if objections.is_empty() && !passed.is_empty() {
-        passed.iter().for_each(|((saved, kept), judgement)| print_pass(saved, kept, judgement));
-        let remarks = passed.iter().flat_map(|(_, judgement)| judgement.remarks.iter().cloned());
+        passed.iter().for_each(|((saved, kept), inquiry)| print_pass(saved, kept, inquiry));
+        let remarks = passed.iter().flat_map(|(_, inquiry)| inquiry.remarks.iter().cloned());
         print_assumptions(fix.declared, remarks.collect());
     }
     objections
 }
 
-fn print_pass(
-    SavedFile { name, file, .. }: &SavedFile<'_>,
-    kept: &KeptFile,
-    judgement: &Judgement,
-) {
-    let is_sample = matches!(judgement.status, Some(FixStatus::FixedAsDrawn { .. }));
+fn print_pass(SavedFile { name, file, .. }: &SavedFile<'_>, kept: &KeptFile, inquiry: &Inquiry) {
+    let is_sample = matches!(inquiry.judgement, Judgement::Sampled { .. });
     let caveat = if is_sample { "; this is a sample, not a proof" } else { "" };
     let property =
         if file.breaks_nothing() { String::new() } else { format!(" of `{}`", file.invariant) };
-    eprintln!("{name}: no violation{property}, checked {}{caveat}", judgement.evidence.covered);
+    eprintln!("{name}: no violation{property}, checked {}{caveat}", inquiry.covered);
     if kept.file.links != file.links {
         eprintln!("note: the links differ from the file's, and may be the only fix");
     }
-    judgement.notes.iter().for_each(|note| print_uncaptured(&format!("{name}: {note}\n")));
+    inquiry.notes.iter().for_each(|note| print_uncaptured(&format!("{name}: {note}\n")));
 }
 
 /// A file does not record every assumption, so a narrower one may be the only fix.
@@ -102,15 +98,17 @@ fn print_assumptions(declared: &AnyScenario, mut remarks: Vec<String>) {
 }
 
 #[inline]
-fn objection(saved: &SavedFile<'_>, kept: &KeptFile, judgement: Judgement) -> Objection {
+fn objection(saved: &SavedFile<'_>, kept: &KeptFile, inquiry: Inquiry) -> Objection {
     let (KeptFile { file, restored }, declared) = (kept, saved.declared);
-    let Judgement { replay, evidence, mut counterexample, advice, mut notes, .. } = judgement;
+    let verdict = inquiry.verdict_in(declared);
+    let Inquiry { replay, judgement, mut notes, .. } = inquiry;
+    let mut counterexample = judgement.counterexample().cloned();
     let is_beyond_bounds = counterexample.iter().any(|Finished { file, .. }| {
         matches!(file.found_by, FoundBy::Simulate { .. })
             && !kept.file.steps.starts_with(&file.steps)
             && !exceeded_bounds(declared, &file.steps).is_empty()
     });
-    let why = match (replay, evidence.verdict_in(declared)) {
+    let why = match (replay, verdict) {
         (Replay::Breaks { steps, violation }, Verdict::Violated { invariant, reason }) => {
             counterexample = saved.finish(file.ending_at(steps, &violation), restored);
             format!("still violates `{invariant}` after step {}: {reason}", file.step_number(steps))
@@ -142,11 +140,11 @@ fn objection(saved: &SavedFile<'_>, kept: &KeptFile, judgement: Judgement) -> Ob
         text += "\nThat run exceeds the scenario's bounds. If the protocol need only be correct within them, \
                  pass `CheckOptions::new().no_simulation()` to `assert_fixed_with`.";
     }
-    if let Some(ProofAdvice { more_states, bounds }) = advice {
+    if let Some(ProofAdvice { more_states, bounds }) = judgement.advice() {
         text += "\nTo accept a sample, call `assert_fixed_with(folder, scenarios, \
                  CheckOptions::new().accept_sample())` from `splitbrain::testing`.";
-        if more_states {
-            text += "\nA higher limit (`Recheck::states`) may give a proof.";
+        if *more_states {
+            text += "\nA higher limit (`CheckOptions::states`) may give a proof.";
         }
         if !bounds.is_empty() {
             text += "\nFor a proof within narrower bounds, pass a copy of the scenario with:\n    ";

@@ -28,7 +28,8 @@ use folder::Folder;
 /// # Refreshing the files
 /// After you edit the model, run the test once with `SPLITBRAIN_REFRESH=1`.
 ///
-/// - A file that still fails at its recorded step is rewritten, with today's reason and values.
+/// - A file that still fails at its recorded step is rewritten, with today's reason, values and run
+///   after faults stop.
 /// - For any other file, the violation is looked for again in the file's configuration. The new trace
 ///   is saved beside it, because it may show another bug. The test prints both reasons, and passes.
 ///   Remove the old file if it says that they agree.
@@ -48,7 +49,8 @@ pub fn assert_reproduces<P: Saved>(folder: impl AsRef<Path>, scenarios: &[Scenar
 /// with the nodes that it has gained. Both of these must hold, whatever has found the file:
 ///
 /// 1. **Its recorded run no longer violates the property under today's handlers.** That the scenario
-///    now excludes the run is no fix.
+///    now excludes the run is no fix. If only an input guard or a timing assumption keeps it from
+///    failing, the result is inconclusive.
 /// 2. **The [default check](Scenario::check) holds for that property**, with the nodes, inputs, faults
 ///    and prefix that the file needs. Its effort is the default or that which has found the file,
 ///    whichever is greater.
@@ -65,7 +67,7 @@ pub fn assert_fixed<P: Saved>(folder: impl AsRef<Path>, scenarios: &[Scenario<P>
     assert_fixed_with(folder, scenarios, CheckOptions::new());
 }
 
-/// Like [`assert_fixed`], with the [`CheckOptions`] of the check, or with a [`Recheck`](super::Recheck).
+/// Like [`assert_fixed`], with the [`CheckOptions`] of the check.
 /// A budget or a number of runs among them replaces the effort that has found the files. Warnings are neither
 /// reported nor denied: keep the scenario's own check for those, and for its other properties.
 ///

@@ -5,9 +5,8 @@
 
 use serde_json::Value as Json;
 
-use crate::check::fix::{FixRequest, KeptFile};
+use crate::check::fix::{FixEffort, FixRequest, FixSettings, KeptFile};
 use crate::counterexample::{Counterexample, FileError, read, write_to_first_free, write_whole};
-use crate::report::Recheck;
 use crate::shrink::fix_status::{bounded_by, contains, walk_near};
 use crate::system::Replay;
 use crate::system::untyped::AnyScenario;
@@ -55,10 +54,11 @@ pub(super) fn update_values(saved: &SavedFile<'_>, replay: &Replay) -> Result<()
     // A migrated file then needs no allowance for former wordings.
     let new = match replay {
         Replay::Breaks { violation, .. } if file.has_same_words(violation) => {
-            file.without_former_wording(declared)
+            file.without_former_wording()
         }
         _ => file.clone(),
     };
+    let new = new.with_continuation(&file.restore((*declared).clone()));
 
     let (old, new) = (read(path, FileKind::Run)?, new.text()?);
     let values = |text: &str| serde_json::from_str::<Json>(text).ok();
@@ -77,11 +77,11 @@ pub(super) fn update_failure(
     replay: &Replay,
     timer_type: &'static str,
 ) -> Result<(), NotRefreshed> {
-    let SavedFile { path, name, file, declared, .. } = saved;
+    let SavedFile { path, name, file, .. } = saved;
     if let Replay::Breaks { violation, .. } = replay
         && is_reworded(file, scenario, replay)
     {
-        let new = file.reworded(violation, declared);
+        let new = file.reworded(violation, scenario);
         let site = site_of(&new, &reproducing(&new, saved)?);
         write_whole(path, &new.text()?)?;
         let [was, now] = [file, &new].map(|it| describe(it, scenario, site.as_deref()));
@@ -155,17 +155,21 @@ fn find_again(
         return Ok((found.file, if is_whole { Source::OldSteps } else { Source::Other }));
     }
 
-    let recheck = Recheck::default().accept_sample();
-    let fix = FixRequest { recheck, claims_repair: false, ..FixRequest::new(scenario, timer_type) };
+    let settings =
+        FixSettings { effort: FixEffort::new(None, None, true), ..FixSettings::default() };
+    let fix =
+        FixRequest { claims_repair: false, ..FixRequest::new(scenario, timer_type, &settings) };
     let kept = KeptFile { file: file.clone(), restored: scenario.clone() };
     let options = CheckOptions::new();
-    let judgement = fix
+    let inquiry = fix
         .check(&[kept], &mut TestObservers::new(&saved.name, &options, Environment::UNSET))
         .remove(0);
-    match judgement.counterexample {
-        Some(found) if found.file.invariant == *invariant => Ok((found.file, Source::Other)),
-        _ if judgement.passes() => Err(NotRefreshed::NoViolation(judgement.evidence.covered)),
-        _ => Err(NotRefreshed::Undecided(judgement.evidence.verdict_in(scenario).to_string())),
+    match inquiry.judgement.counterexample() {
+        Some(found) if found.file.invariant == *invariant => {
+            Ok((found.file.clone(), Source::Other))
+        }
+        _ if inquiry.passes() => Err(NotRefreshed::NoViolation(inquiry.covered)),
+        _ => Err(NotRefreshed::Undecided(inquiry.verdict_in(scenario).to_string())),
     }
 }
 

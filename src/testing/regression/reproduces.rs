@@ -44,6 +44,9 @@ fn objection(saved: &SavedFile<'_>, timer_type: &'static str) -> Option<Objectio
     } else if refresh::is_requested() {
         let why = refresh::update_failure(saved, scenario, &replay, timer_type).err()?;
         format!("\nThe file is not refreshed: {why}")
+    } else if matches!(&replay, Replay::Breaks { violation, .. } if violation.outdated_run().is_some())
+    {
+        format!("\nTo store the new run, run the test once with {REFRESH_ENV_VAR}=1.")
     } else if is_reworded(file, scenario, &replay) {
         format!(
             "\nIf you have only reworded the reason, run the test once with {REFRESH_ENV_VAR}=1."
@@ -85,6 +88,12 @@ fn describe_change(
 
     let if_fixed = "If the bug is fixed, use `assert_fixed`.";
     Some(match replay {
+        Replay::Breaks { violation, .. } if violation.outdated_run().is_some() => format!(
+            "its run after faults stop does not apply: {}\nanother run violates `{}`: {}",
+            violation.outdated_run().unwrap_or_default(),
+            violation.invariant,
+            violation.describe(scenario),
+        ),
         Replay::Breaks { steps, violation } => format!(
             "violates `{}` after step {}: {}\nrecorded: after step {}: {}",
             violation.invariant,

@@ -5,8 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use splitbrain::catalog::{AnyModel, Scenarios};
 use splitbrain::engine::{NoObserver, Replay, replay};
 use splitbrain::explore::Limits;
+use splitbrain::internal::FixEffort;
 use splitbrain::report::Note;
-use splitbrain::testing::{CheckOptions, Recheck, assert_reproduces};
+use splitbrain::testing::{CheckOptions, assert_reproduces};
 use splitbrain::{
     Enabled, Fairness, Invariant, Mapping, RecoveryConfig, Scenario, StateKey, StateStorage,
     Transitions, Verdict, data,
@@ -108,7 +109,13 @@ fn the_proof_of_a_fix_states_the_assumption() {
     let file = std::fs::read_to_string(folder.path().join("found.json")).expect("a file");
     let model: &dyn AnyModel = &Scenarios::new("pairs").check(scenario(&[[0, 0, 2, 0]]));
     let (_, details) = model
-        .recheck_in_detail(&file, "found.json", true, &Recheck::QUICK, &mut NoObserver)
+        .recheck_in_detail(
+            &file,
+            "found.json",
+            true,
+            &FixEffort::new(Some(20_000), Some(200), false),
+            &mut NoObserver,
+        )
         .expect("its file");
     let assumption = Note::StateKey("Sorted".to_string()).to_string();
     assert!(details.notes.contains(&assumption), "{:?}", details.notes);

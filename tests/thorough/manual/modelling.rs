@@ -97,10 +97,10 @@ fn a_fix_is_accepted() {
     store(false).explore().assert_violates("durable").save(&path).unwrap();
     let scenario = store(true);
 
-    use splitbrain::testing::{Recheck, assert_fixed_with};
+    use splitbrain::testing::{CheckOptions, assert_fixed_with};
 
-    let recheck = Recheck::default().accept_sample().states(200).runs(50);
-    assert_fixed_with(folder, &[scenario], recheck); // `folder` is a path, such as "tests/saved".
+    let options = CheckOptions::new().budget(0.01).accept_sample();
+    assert_fixed_with(folder, &[scenario], options); // `folder` is a path, such as "tests/saved".
 }
 
 const HOLDER: NodeId = NodeId(0);

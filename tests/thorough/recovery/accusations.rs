@@ -4,7 +4,7 @@ use splitbrain::engine::{NoObserver, Replay};
 use splitbrain::report::ReplayOutcome;
 use splitbrain::shrink::Effort;
 use splitbrain::simulate::{Campaign, FaultKinds, Sampler, SimulationConfig};
-use splitbrain::testing::{Recheck, SimulationOptions, assert_fixed_with};
+use splitbrain::testing::{CheckOptions, SimulationOptions, assert_fixed_with};
 use splitbrain::{Goal, NodeId, Nothing, Outbox, Protocol, Saved, Scenario, To, Units, data};
 use test_support::each::with_each;
 use test_support::effort;
@@ -91,7 +91,7 @@ fn assert_accuses_only<P: Saved>(
     assert_fixed_with(
         &folder,
         std::slice::from_ref(correct),
-        Recheck::QUICK.runs(5).accept_sample(),
+        CheckOptions::new().budget(0.01).accept_sample(),
     );
 }
 

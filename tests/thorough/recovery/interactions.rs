@@ -9,7 +9,7 @@ use splitbrain::explore::ExploreOptions;
 use splitbrain::report::Note;
 use splitbrain::settings::TimerBound::Times;
 use splitbrain::simulate::{Campaign, MinAvailable, SimulationConfig, simulate};
-use splitbrain::testing::{CheckOptions, Checked, Recheck, assert_fixed_with, assert_reproduces};
+use splitbrain::testing::{CheckOptions, Checked, assert_fixed_with, assert_reproduces};
 use splitbrain::{
     Faults, Invariant, Links, NodeId, Nodes, Nothing, Obligations, Observed, Outbox, Protocol,
 };
@@ -429,7 +429,11 @@ fn assert_fixed_does_not_pass_if_its_simulated_runs_never_recover() {
         .unwrap();
     let is_fixed = |cap| {
         catch_unwind(AssertUnwindSafe(|| {
-            assert_fixed_with(&folder, &[gives_up(5, cap)], Recheck::QUICK)
+            assert_fixed_with(
+                &folder,
+                &[gives_up(5, cap)],
+                CheckOptions::new().budget(0.02).states(20_000),
+            )
         }))
         .is_ok()
     };

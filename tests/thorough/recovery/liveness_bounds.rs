@@ -5,7 +5,7 @@ use std::process::Command;
 use splitbrain::catalog::{Engine, Model, Scenarios};
 use splitbrain::explore::Limits;
 use splitbrain::settings::TimerBound;
-use splitbrain::testing::{Recheck, assert_fixed, assert_fixed_with};
+use splitbrain::testing::{CheckOptions, assert_fixed, assert_fixed_with};
 use splitbrain::{Enabled, Fairness, Mapping, Scenario, Temporal, Transitions, data};
 use test_support::deadline::TimedCommand;
 use test_support::engine::run_search;
@@ -88,8 +88,8 @@ fn a_bound_that_hides_the_loop_is_no_fix() {
 fn a_lasso_that_cannot_be_ruled_out_beyond_the_bounds_needs_a_sample_to_be_accepted() {
     let folder = saved(&ring(3, false).depth(5), "leaves");
     let large = [ring(1_000_000, true).depth(5)];
-    let effort = Recheck::default().states(100);
-    pin_panic(|| assert_fixed_with(&folder, &large, effort));
+    let effort = CheckOptions::new().states(100);
+    pin_panic(|| assert_fixed_with(&folder, &large, &effort));
     assert_fixed_with(&folder, &large, effort.accept_sample());
 }
 

@@ -3,7 +3,7 @@
 use splitbrain::engine::{Replay, replay};
 use splitbrain::explore::Limits;
 use splitbrain::settings::TimerBound;
-use splitbrain::testing::{Recheck, assert_fixed_with};
+use splitbrain::testing::{CheckOptions, assert_fixed_with};
 use splitbrain::{
     Faults, Links, NodeId, Nothing, Outbox, Protocol, Scenario, Span, Terms, Units, data,
 };
@@ -250,7 +250,7 @@ fn a_sample_that_was_cut_off_does_not_make_a_livelock_fixed() {
     let folder = tempfile::tempdir().expect("a folder");
     let checked = endless(true).explore();
     checked.assert_violates("well").save(&folder.path().join("rally.json")).expect("it is saved");
-    let effort = Recheck::QUICK.accept_sample();
+    let effort = CheckOptions::new().budget(0.02).accept_sample();
     pin_panic(|| assert_fixed_with(folder.path(), &[endless(false)], effort));
 }
 

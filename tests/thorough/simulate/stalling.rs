@@ -13,7 +13,7 @@ use splitbrain::simulate::{
     Campaign, ClockError, Fault, FaultKinds, Latency, Plan, Plans, Preset, Rerun, SimulationConfig,
     StallKind, plan_under, simulate,
 };
-use splitbrain::testing::{Recheck, assert_fixed, assert_fixed_with, assert_reproduces};
+use splitbrain::testing::{CheckOptions, assert_fixed, assert_fixed_with, assert_reproduces};
 use splitbrain::{
     Goal, Invariant, Links, NodeId, Nothing, Observed, Outbox, Protocol, Scenario, Units, Verdict,
     Violation, data,
@@ -220,8 +220,8 @@ fn a_stalled_run_is_saved_and_replays_by_simulation() {
     std::fs::write(folder.path().join("stalls.json"), &text).expect("a file");
     assert_reproduces(folder.path(), &[scenario]);
     // No search can prove that a run makes progress in time.
-    let effort = Recheck::default().runs(50);
-    pin_panic(|| assert_fixed_with(folder.path(), &[callers(3, true)], effort));
+    let effort = CheckOptions::new().budget(0.05);
+    pin_panic(|| assert_fixed_with(folder.path(), &[callers(3, true)], &effort));
     assert_fixed_with(folder.path(), &[callers(3, true)], effort.accept_sample());
 }
 

@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
 use splitbrain::simulate::SimulationConfig;
-use splitbrain::testing::{CheckOptions, Recheck, SimulationOptions, assert_fixed_with};
+use splitbrain::testing::{CheckOptions, SimulationOptions, assert_fixed_with};
 use splitbrain::*;
 use tempfile::TempDir;
 use test_support::child::in_child;
@@ -111,8 +111,8 @@ fn the_variable_multiplies_the_runs_of_a_check() {
 
 #[test]
 fn the_variable_multiplies_the_check_of_a_fix() {
-    let recheck = Recheck::default().states(100).runs(10).accept_sample();
-    assert_work_grows(["0.1", "1"], || assert_fixed_with(regressions(), &[endless()], recheck));
+    let recheck = CheckOptions::new().budget(0.01).accept_sample();
+    assert_work_grows(["0.1", "1"], || assert_fixed_with(regressions(), &[endless()], &recheck));
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Fixes that only move a bug beyond the bounds of a search.
 
 use splitbrain::settings::{Clocks, TimerBound};
-use splitbrain::testing::{Checked, Recheck, assert_fixed, assert_fixed_with};
+use splitbrain::testing::{CheckOptions, Checked, assert_fixed, assert_fixed_with};
 use splitbrain::{
     Faults, Goal, Invariant, NodeId, Nothing, Obligations, Observed, Outbox, Protocol,
     RecoveryConfig, Saved, Scenario, Span, To, Units, data,
@@ -127,10 +127,10 @@ fn a_fix_that_the_default_check_refutes_is_rejected() {
     sender(Some(3)).explore().assert_holds();
     sender(Some(3)).check().assert_violates("acked");
 
-    for effort in [Recheck::default(), Recheck::default().accept_sample()] {
-        let objection = panic_message(|| assert_fixed_with(&folder, &[sender(Some(3))], effort));
+    for effort in [CheckOptions::new(), CheckOptions::new().accept_sample()] {
+        let objection = panic_message(|| assert_fixed_with(&folder, &[sender(Some(3))], &effort));
         assert!(objection.contains("another run still violates `acked`"), "{objection}");
-        assert_fixed_with(&folder, &[sender(None)], effort);
+        assert_fixed_with(&folder, &[sender(None)], &effort);
     }
 }
 

@@ -5,8 +5,8 @@ use splitbrain::engine::NoObserver;
 use splitbrain::report::ExploreReport;
 use splitbrain::settings::TimerBound;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
+use splitbrain::testing::{CheckOptions, assert_fixed_with};
 use splitbrain::testing::{Checked, assert_fixed, assert_reproduces};
-use splitbrain::testing::{Recheck, assert_fixed_with};
 use splitbrain::{
     Act, Goal, Invariant, NodeId, Nothing, Outbox, Protocol, Scenario, Step, To, Units, Verdict,
     data,
@@ -162,15 +162,15 @@ fn a_scenario_that_misses_its_goal_shows_no_fix() {
 fn a_sample_passes_only_if_it_is_accepted() {
     let endless = |tank| [tanks(Tank { drips: true, ..tank }, 1, 1)];
     let folder = found(&endless(buggy(2))[0].simulate(10, 1));
-    let effort = Recheck::default().states(5).runs(20);
-    pin_panic(|| assert_fixed_with(&folder, &endless(FIXED), effort));
-    assert_fixed_with(&folder, &endless(FIXED), effort.accept_sample());
+    let effort = CheckOptions::new().budget(0.01).states(5);
+    pin_panic(|| assert_fixed_with(&folder, &endless(FIXED), &effort));
+    assert_fixed_with(&folder, &endless(FIXED), effort.clone().accept_sample());
     pin_panic(|| {
-        assert_fixed_with(&folder, &endless(buggy(9)), effort.accept_sample());
+        assert_fixed_with(&folder, &endless(buggy(9)), effort.clone().accept_sample());
     });
     let mut truncated = endless(FIXED);
     truncated[0].simulation_config_mut().steps = 3;
-    pin_panic(|| assert_fixed_with(&folder, &truncated, effort.accept_sample()));
+    pin_panic(|| assert_fixed_with(&folder, &truncated, effort.clone().accept_sample()));
 }
 
 #[test]

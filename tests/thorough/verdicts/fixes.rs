@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use splitbrain::settings::{Clocks, TimerBound};
-use splitbrain::testing::{Recheck, assert_fixed_with};
+use splitbrain::testing::{CheckOptions, assert_fixed_with};
 use test_support::child::in_child;
 use test_support::golden::{line_with, panic_message};
 
@@ -19,6 +19,18 @@ fn assert_excluded<P: Saved>(folder: &Path, narrower: Scenario<P>) {
     line_with(&objection, "still violates");
     assert!(line_with(&objection, EXCLUDED).contains("remove the file"));
 }
+
+/// Asserts that the check of a fix is inconclusive, because this kind of `rule` refuses the recorded run.
+#[track_caller]
+fn assert_refused<P: Saved>(folder: &Path, scenario: Scenario<P>, rule: &str) {
+    assert!(passes(|| check(&scenario).assert_no_violation()), "the bug is not excluded");
+    let objection = panic_message(|| assert_fixed(folder, &[scenario]));
+    let line = line_with(&objection, &format!("but {rule} refuses step"));
+    assert!(line.contains("inconclusive") && line.contains("remove the file"), "{objection}");
+}
+
+const GUARD: &str = "an input guard";
+const TIMING: &str = "a timing assumption";
 
 /// Repeats a job `retries` times, or until it is acknowledged.
 #[data(Saved)]
@@ -134,14 +146,18 @@ fn a_half_fix_is_checked_with_the_kinds_of_fault_that_the_scenario_has_dropped()
 fn an_input_guard_is_no_fix() {
     let folder = keep("guard", check(&parser(100..200)), "no-panic");
     let guarded = |scenario: Scenario<Parser>| scenario.input_guard(|_, _, size| *size >= 200);
-    assert_excluded(&folder, guarded(parser(100..200)));
-    assert_fixed_with(&folder, &[guarded(parser(0..0))], Recheck::QUICK);
+    assert_refused(&folder, guarded(parser(100..200)), GUARD);
+    assert_fixed_with(
+        &folder,
+        &[guarded(parser(0..0))],
+        CheckOptions::new().budget(0.02).states(20_000),
+    );
 }
 
 #[test]
 fn a_stricter_guard_is_no_fix() {
     let guarded = |least: u32| parser(100..200).input_guard(move |_, _, size| *size >= least);
-    assert_excluded(&keep("stricter", check(&guarded(50)), "no-panic"), guarded(200));
+    assert_refused(&keep("stricter", check(&guarded(50)), "no-panic"), guarded(200), GUARD);
 }
 
 #[test]
@@ -260,27 +276,24 @@ fn less_skew_is_no_fix() {
 
 #[test]
 fn a_new_timing_assumption_is_no_fix() {
-    assert_excluded(&keep("timing", backup(true, 0).explore(), "alone"), patient(backup(true, 0)));
+    assert_refused(
+        &keep("timing", backup(true, 0).explore(), "alone"),
+        patient(backup(true, 0)),
+        TIMING,
+    );
 }
 
 #[test]
 fn a_wider_timing_assumption_is_no_fix() {
     let waits =
         |is_long: bool| backup(true, 0).timers_wait_for("long", move |_| is_long, |_, _| true);
-    assert_excluded(&keep("wider", waits(false).explore(), "alone"), waits(true));
+    assert_refused(&keep("wider", waits(false).explore(), "alone"), waits(true), TIMING);
 }
 
 #[test]
-fn a_message_for_which_a_timer_has_always_waited_is_a_fix() {
+fn a_message_for_which_a_timer_has_always_waited_makes_the_user_remove_the_file() {
     let folder = keep("heartbeat", patient(backup(false, 0)).explore(), "alone");
-    assert_fixed(&folder, &[patient(backup(true, 0))]);
-
-    // The same if the repair is in the code, and not in the configuration.
-    let path = folder.join("bug.json");
-    let text = std::fs::read_to_string(&path).unwrap();
-    assert!(text.contains(r#""beats":false"#), "{text}");
-    std::fs::write(path, text.replace(r#""beats":false"#, r#""beats":true"#)).unwrap();
-    assert_fixed(&folder, &[patient(backup(true, 0))]);
+    assert_refused(&folder, patient(backup(true, 0)), TIMING);
 }
 
 #[test]

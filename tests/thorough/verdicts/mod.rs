@@ -2,12 +2,14 @@
 
 mod clients;
 mod confirmed;
+mod continuations;
 mod converges;
 mod crossings;
 mod faults;
 mod fixes;
 mod forms;
 mod many_clients;
+mod non_fixes;
 mod prefixes;
 mod refresh;
 mod samples;

@@ -4,7 +4,7 @@ mod services;
 
 use splitbrain::engine::NoObserver;
 use splitbrain::simulate::{Campaign, FaultKinds, SimulationConfig, simulate};
-use splitbrain::testing::{CheckOptions, Checked, Recheck};
+use splitbrain::testing::{CheckOptions, Checked};
 use splitbrain::testing::{assert_fixed, assert_fixed_with, assert_reproduces};
 use splitbrain::{ClientId, Goal, Scenario, Units, Verdict};
 use splitbrain_async::Async;
@@ -45,7 +45,9 @@ fn a_recheck_searches_the_whole_scenario_with_a_preemption() {
     let dir = save(&check_with_one_run(&safety(Case::Lags { capacity: 1 }, 1, 2)));
     // The bug now needs more inputs than the file has.
     let larger = [safety(Case::Lags { capacity: 2 }, 1, 3)];
-    let report = panic_message(|| assert_fixed_with(&dir, &larger, Recheck::QUICK.runs(1)));
+    let report = panic_message(|| {
+        assert_fixed_with(&dir, &larger, CheckOptions::new().budget(0.01).states(20_000))
+    });
     assert!(report.contains("it goes wrong"), "{report}");
 }
 
@@ -181,7 +183,7 @@ fn a_repair_of_a_bug_that_needs_a_sample_must_pass_the_default_check() {
     let repaired = [safety(Case::Shutdown { drains: true }, 1, 1)];
     repaired[0].check().assert_holds();
     assert_fixed(&dir, &repaired);
-    assert_fixed_with(&dir, &repaired, Recheck::default().accept_sample().runs(50));
+    assert_fixed_with(&dir, &repaired, CheckOptions::new().budget(0.05).accept_sample());
 }
 
 #[test]

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use splitbrain::settings::TimerBound;
 use splitbrain::simulate::SimulationConfig;
-use splitbrain::testing::{Recheck, assert_fixed, assert_fixed_with, assert_reproduces};
+use splitbrain::testing::{CheckOptions, assert_fixed, assert_fixed_with, assert_reproduces};
 use splitbrain::{Faults, Invariant, NodeId, Nothing, Observed, Scenario, Units, data, violated};
 use splitbrain_process::{Host, Output, Process, Program};
 use test_support::deadline::TimedCommand;
@@ -132,7 +132,7 @@ fn a_fix_is_proved_in_a_small_scenario_and_a_large_one_gives_up_early() {
     checked.assert_violates("kept").save(&dir.path().join("bug.json")).unwrap();
     assert_fixed(&dir, &[tickets(None)]);
     let large = tickets(None).faults(Faults { crashes: 9, restarts: 9, ..Faults::NONE });
-    let check = || assert_fixed_with(&dir, &[large], Recheck::default().runs(1));
+    let check = || assert_fixed_with(&dir, &[large], CheckOptions::new().budget(0.01));
     let panic = std::panic::catch_unwind(std::panic::AssertUnwindSafe(check)).unwrap_err();
     let message = panic.downcast_ref::<String>().unwrap();
     assert!(message.contains("20000 states") && message.contains("accept_sample"), "{message}");

@@ -1,6 +1,6 @@
 //! openraft 0.9.25 holds, and a store that forgets votes is caught.
 
-use splitbrain::testing::{Recheck, assert_fixed_with};
+use splitbrain::testing::{CheckOptions, assert_fixed_with};
 use splitbrain_async_adapters::openraft::{Cluster, searched, simulated};
 
 const SOUND: Cluster = Cluster { forgets_votes: false, patient: false };
@@ -31,6 +31,6 @@ fn a_forgotten_vote_loses_an_entry_in_ten_steps() {
 
 #[test]
 fn the_bug_of_0_9_14_is_fixed() {
-    let effort = Recheck::QUICK.accept_sample();
+    let effort = CheckOptions::new().states(20_000).accept_sample();
     assert_fixed_with("../counterexamples/openraft-0.9.14", &[searched(SOUND, &[0, 1], 0)], effort);
 }

@@ -1,6 +1,6 @@
 //! yamux 0.13.3 loses what was written before a connection is closed, and 0.14.1 does not.
 
-use splitbrain::testing::{Recheck, assert_fixed_with, assert_reproduces};
+use splitbrain::testing::{CheckOptions, assert_fixed_with, assert_reproduces};
 use splitbrain_async_adapters::yamux::{v0_13_3, v0_14_1};
 
 const FOUND: &str = "../counterexamples/yamux-0.13.3";
@@ -23,5 +23,9 @@ fn the_new_version_delivers_all_messages() {
 #[test]
 fn a_saved_counterexample_distinguishes_the_versions() {
     assert_reproduces(FOUND, &[v0_13_3::adapter::scenario(2)]);
-    assert_fixed_with(FOUND, &[v0_14_1::adapter::scenario(2)], Recheck::QUICK.accept_sample());
+    assert_fixed_with(
+        FOUND,
+        &[v0_14_1::adapter::scenario(2)],
+        CheckOptions::new().states(20_000).accept_sample(),
+    );
 }

@@ -52,7 +52,7 @@ pub fn write_rows(version: &str) {
 mod tests {
     use splitbrain::engine::NoObserver;
     use splitbrain::simulate::{Campaign, FaultKinds, Sampler, simulate};
-    use splitbrain::testing::{Recheck, SimulationOptions, assert_fixed_with};
+    use splitbrain::testing::{CheckOptions, SimulationOptions, assert_fixed_with};
 
     use super::adapter;
 
@@ -66,7 +66,7 @@ mod tests {
         let kinds = FaultKinds { crashes: false, power: false, ..scenario.simulated_faults() };
         let config = scenario.simulation_config().clone().fault_kinds(kinds);
         scenario = scenario.simulation(config);
-        let effort = Recheck::QUICK.accept_sample();
+        let effort = CheckOptions::new().states(20_000).accept_sample();
         assert_fixed_with("../counterexamples/omnipaxos-0.2.2", &[scenario], effort);
     }
 

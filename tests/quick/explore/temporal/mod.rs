@@ -10,7 +10,7 @@ use splitbrain::explore::{Limits, distinct_counterexamples, explore};
 use splitbrain::play::Play;
 use splitbrain::settings::TimerBound;
 use splitbrain::shrink::{Effort, Minimality, shrink};
-use splitbrain::testing::{Recheck, assert_fixed, assert_fixed_with, assert_reproduces};
+use splitbrain::testing::{CheckOptions, assert_fixed, assert_fixed_with, assert_reproduces};
 use splitbrain::{Act, NodeId, Scenario, Step, Temporal, Transitions};
 use test_support::engine::{assert_verdict, run_search};
 use test_support::golden::{pin, pin_panic};
@@ -281,7 +281,7 @@ fn a_lasso_that_has_moved_is_not_fixed() {
         let checked = line(1).scenario(&property).explore();
         checked.assert_violates("p").save(&folder.path().join("lasso.json")).expect("it is saved");
         // The dead end has only moved, and fewer states do not keep the check from finding it.
-        let effort = Recheck::default().states(3).accept_sample();
+        let effort = CheckOptions::new().states(3).accept_sample();
         pin_panic(|| assert_fixed_with(folder.path(), &[line(6).scenario(&property)], effort));
     }
 }

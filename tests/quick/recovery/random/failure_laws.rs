@@ -16,7 +16,7 @@ use splitbrain::report::Note;
 use splitbrain::shrink::Effort;
 use splitbrain::simulate::Campaign;
 use splitbrain::testing::{
-    CheckOptions, Checked, Recheck, SimulationOptions, assert_fixed_with, assert_reproduces,
+    CheckOptions, Checked, SimulationOptions, assert_fixed_with, assert_reproduces,
 };
 use splitbrain::{Act, Goal, Links, NodeId, Omission, Saved, Scenario, Step, WithConnections};
 use tempfile::TempDir;
@@ -185,11 +185,11 @@ impl<P: Saved> Case<P> {
             let assert = || assert_fixed_with(&folder, std::slice::from_ref(scenario), effort);
             catch_unwind(AssertUnwindSafe(assert)).err().map(|it| *it.downcast::<String>().unwrap())
         };
-        let effort = Recheck::default().states(5_000).runs(5);
-        assert!(objection(&self.buggy, effort.accept_sample()).is_some(), "the bug passes");
-        assert!(objection(&self.disguised, effort).is_some(), "the disguised bug passes");
+        let effort = CheckOptions::new().budget(0.01).states(5_000);
+        assert!(objection(&self.buggy, effort.clone().accept_sample()).is_some(), "the bug passes");
+        assert!(objection(&self.disguised, effort.clone()).is_some(), "the disguised bug passes");
         if let Some(correct) = &self.correct
-            && let Some(objection) = objection(correct, effort.accept_sample())
+            && let Some(objection) = objection(correct, effort.clone().accept_sample())
         {
             assert!(!objection.contains("violates"), "the repair is accused");
         }
@@ -289,7 +289,7 @@ impl<P: Saved> Case<P> {
             return None;
         }
         assert_reproduces(&folder, &scenarios);
-        let effort = Recheck::default().states(5_000).runs(5).accept_sample();
+        let effort = CheckOptions::new().budget(0.01).accept_sample();
         assert!(!passes(|| assert_fixed_with(&folder, &scenarios, effort)), "the bug passes");
         Some(())
     }

@@ -10,12 +10,11 @@ use std::sync::{Arc, Mutex};
 
 use splitbrain::counterexample::Counterexample;
 use splitbrain::engine::{Replay, replay, walk};
-use splitbrain::explain::render;
 use splitbrain::explore::{ExploreOptions, Limits};
 use splitbrain::play::Play;
 use splitbrain::settings::TimerBound;
 use splitbrain::simulate::Sampler;
-use splitbrain::testing::{CheckOptions, Checked, Recheck, SimulationOptions, assert_fixed_with};
+use splitbrain::testing::{CheckOptions, Checked, SimulationOptions, assert_fixed_with};
 use splitbrain::{
     Act, ClientId, Faults, Invariant, Links, NodeId, Nodes, Scenario, Step, Verdict, Waypoint,
 };
@@ -179,7 +178,7 @@ fn a_combined_check_is_no_more_hopeful_than_its_parts<N: Network>() {
         if let Some((_, file)) = pair.buggy.scenario().simulate_using(&runs).counterexample {
             let folder = tempfile::tempdir().unwrap();
             file.save(&folder.path().join("bug.json")).unwrap();
-            let recheck = Recheck::QUICK.runs(RUNS);
+            let recheck = CheckOptions::new().budget(0.01).states(20_000);
             let assert = || assert_fixed_with(folder.path(), &[scenario], recheck);
             laws.record(
                 "assert_fixed",
@@ -205,6 +204,9 @@ fn counterexamples_reproduce_and_accuse_only_the_bug<N: Network>() {
             );
         }
         laws.reproduces("a search reproduces", &pair.violated);
+        let period = [50, 100, 300, 2_000][laws.case as usize % 4];
+        let ticking = pair.buggy.changed(|system| system.ring.ticker = Some(period));
+        laws.reproduces("a search with a ticker reproduces", &explore(&ticking));
         let jitter =
             pair.buggy.ring.jitter.map(|_| random.pick(&[Jitter::Chosen, Jitter::Sampled]));
         let scenario = pair.buggy.changed(|system| {
@@ -399,9 +401,59 @@ impl Laws {
         self.record(law, is_same, &format_args!("{}\n  became {replay:?}", file.reason));
 
         // The steps after faults stop must be possible too. Rendering ends at one that is not.
-        let trace = render(scenario, &file.steps, Some(PROPERTY));
+        let trace = file.render(scenario);
         let is_whole = trace.remarks.iter().all(|(step, _)| *step <= trace.steps.len());
         self.record(law, is_whole, &format_args!("only {} steps replay", trace.steps.len()));
+
+        if file.kind().is_some() {
+            self.record("the file stores its run", file.continuation.is_some(), &file.reason);
+            self.rejects_edited_runs(&file, scenario);
+        }
+    }
+
+    /// If a replay rejects the stored run, a search finds the original one, which is not as recorded.
+    fn rejects_edited_runs<N: Network>(
+        &mut self,
+        file: &Counterexample<N>,
+        scenario: &Scenario<N>,
+    ) {
+        let Some(run) = &file.continuation else { return };
+        let searched = Counterexample { continuation: None, ..file.clone() }.replay(scenario);
+        self.record(
+            "a search agrees with the stored run",
+            searched == file.replay(scenario),
+            &file.reason,
+        );
+        let mut rejects = |law, steps: Vec<Step<N>>, loop_start| {
+            let mut edited = file.clone();
+            let run = edited.continuation.as_mut().unwrap();
+            (run.steps, run.loop_start) = (steps, loop_start);
+            let replay = edited.replay(scenario);
+            let is_recorded = matches!(&replay, Replay::Breaks { steps, violation } if edited.is_as_recorded(*steps, violation));
+            self.record(law, replay == searched && !is_recorded, &format_args!("{replay:?}"));
+        };
+
+        let Some(start) = run.loop_start else {
+            let Some((_, shorter)) = run.steps.split_last() else { return };
+            // The last step may lose a message to a cut, which follows from the step before it.
+            if !matches!(run.steps[shorter.len()].act, Act::Drop { .. }) {
+                rejects("a run that has not ended", shorter.to_vec(), None);
+            }
+            return rejects("a loop that does not close", run.steps.clone(), Some(shorter.len()));
+        };
+        rejects("a run that has not ended", run.steps.clone(), None);
+
+        // A node that only sets its own timer again can be left out, but not fairly.
+        let (prefix, cycle) = run.steps.split_at(start);
+        for node in (0..scenario.nodes as u8).map(NodeId) {
+            let (own, others): (Vec<_>, Vec<_>) =
+                cycle.iter().cloned().partition(|it| it.node == node);
+            let is_heard = |step: &Step<N>| matches!(step.act, Act::Deliver { from, .. } | Act::Drop { from, .. } if from == node);
+            let only_ticks = own.iter().all(|step| matches!(step.act, Act::Timeout(_)));
+            if only_ticks && !own.is_empty() && !others.is_empty() && !others.iter().any(is_heard) {
+                rejects("an unfair loop", [prefix, &others].concat(), Some(start));
+            }
+        }
     }
 }
 

@@ -15,7 +15,7 @@ use crate::effort::thorough;
 use crate::files::{entries, repository};
 use crate::skipped::Skipped;
 
-/// The states of [`Recheck::QUICK`](splitbrain::testing::Recheck::QUICK), with which a replay checks a fix.
+/// The states with which `AnyModel::replay` checks a fix.
 const RECHECKED_STATES: usize = 20_000;
 
 fn files(suite: &Suite) -> Vec<(PathBuf, String)> {

@@ -9,7 +9,7 @@ use splitbrain::report::ReplayReport;
 use splitbrain::settings::TimerBound;
 use splitbrain::shrink::FixStatus;
 use splitbrain::simulate::SimulationConfig;
-use splitbrain::testing::{Recheck, assert_fixed, assert_fixed_with, assert_reproduces};
+use splitbrain::testing::{CheckOptions, assert_fixed, assert_fixed_with, assert_reproduces};
 use splitbrain::{
     Enabled, Goal, Invariant, InvariantResult, Links, NodeId, Nodes, Nothing, Outbox, Protocol,
     RecoveryConfig, Saved, Scenario, To, Transitions, Units, Verdict, data,
@@ -153,11 +153,11 @@ fn mirror(tag: u8, inputs: usize) -> Scenario<Mirror> {
     Scenario::new("mirror", Mirror(tag), 2).client(vec![(To::Node(A), ()); inputs])
 }
 
-fn small() -> Recheck {
-    Recheck::default().states(200).runs(20)
+fn small() -> CheckOptions {
+    CheckOptions::new().budget(0.01).states(200)
 }
 
-fn replay<P: Saved>(file: &str, fixed: Scenario<P>, effort: Recheck) -> ReplayReport {
+fn replay<P: Saved>(file: &str, fixed: Scenario<P>, effort: CheckOptions) -> ReplayReport {
     let name = String::leak(fixed.name.clone());
     let model: &dyn AnyModel = &Scenarios::new(name).check(fixed);
     model.recheck(file, "bug.json", true, &effort, &mut NoObserver).unwrap()
@@ -294,7 +294,7 @@ fn a_failure_that_is_not_confirmed_rules_out_a_pass() {
         require(node.state != 20 || IS_TEST.get(), "it has that count")
     });
     for states in [5, 100] {
-        let effort = Recheck::default().states(states).accept_sample();
+        let effort = CheckOptions::new().states(states).accept_sample();
         let assertion = || assert_fixed_with(&folder, std::slice::from_ref(&fickle), effort);
         line_with(&panic_message(assertion), "does not confirm it");
     }
@@ -307,7 +307,7 @@ fn the_sample_for_a_late_find_is_large_enough_to_repeat_it() {
     // A check takes the next seed after 100 rounds.
     let FoundBy::Simulate { seed: seed @ 3.., .. } = file.found_by else { panic!("an early find") };
 
-    let report = replay(&file.to_json(), ticker(None, 2_000), Recheck::default().states(5));
+    let report = replay(&file.to_json(), ticker(None, 2_000), CheckOptions::new().states(5));
     let Some(FixStatus::FixedAsDrawn { runs }) = report.standing else { panic!("{report:?}") };
     assert!(runs >= 20 * 100 * (seed - 1), "{runs} runs for seed {seed}");
 
@@ -322,7 +322,7 @@ fn a_system_that_grows_forever_gets_bounds_that_give_a_proof() {
     let folder = saved(&ticker(Some(1), 0).explore(), "count");
     let advice = panic_message(|| assert_fixed_with(&folder, &[ticker(None, 0)], small()));
     pin(&advice);
-    assert!(!advice.contains("Recheck::states") && advice.contains("Times(128)"), "{advice}");
+    assert!(!advice.contains("CheckOptions::states") && advice.contains("Times(128)"), "{advice}");
     let bounded = [ticker(None, 0).timer("timeouts", |()| true, TimerBound::Times(128))];
     assert_fixed_with(&folder, &bounded, small());
 }
@@ -339,7 +339,10 @@ fn a_replay_adapts_a_file_as_an_assertion_does() {
     for (scenario, is_fixed) in [(crashing(3), true), (poll(3), true), (poll(2), false)] {
         let assertion = || assert_fixed(folder_with(&file), std::slice::from_ref(&scenario));
         assert_eq!(catch_unwind(AssertUnwindSafe(assertion)).is_ok(), is_fixed);
-        assert_eq!(replay(&file, scenario, Recheck::QUICK).result.holds(), is_fixed);
+        assert_eq!(
+            replay(&file, scenario, CheckOptions::new().budget(0.02).states(20_000)).result.holds(),
+            is_fixed
+        );
     }
 }
 
@@ -369,7 +372,7 @@ fn the_search_near_the_trace_of_a_transition_system_does_not_count_its_actions()
             .always("off", "One is off.", |it, state| !it.is_buggy || *state != u8::MAX)
     };
     let file = scenario(true).explore().assert_violates("off").to_json();
-    let report = replay(&file, scenario(false).depth(1), Recheck::default());
+    let report = replay(&file, scenario(false).depth(1), CheckOptions::new());
     assert!(matches!(report.result, Verdict::Holds { .. }), "{report:?}");
     assert_eq!(report.standing, Some(FixStatus::Fixed { states: 9 + 256 }));
 }

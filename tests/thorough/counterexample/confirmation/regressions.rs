@@ -5,7 +5,7 @@ use splitbrain::engine::NoObserver;
 use splitbrain::explore::Limits;
 use splitbrain::shrink::Effort;
 use splitbrain::simulate::{Fault, Plan, SimulationConfig, TimedFault};
-use splitbrain::testing::{Recheck, SimulationOptions, assert_fixed, assert_fixed_with};
+use splitbrain::testing::{CheckOptions, SimulationOptions, assert_fixed, assert_fixed_with};
 use splitbrain::{Faults, Invariant, Links, Saved, Scenario, Span, Units, Verdict};
 use tempfile::TempDir;
 use test_support::engine::{explore_model, request, require};
@@ -79,9 +79,9 @@ fn a_renumbered_message_is_searched_with_the_cuts_and_losses_of_the_file() {
 fn an_accepted_sample_includes_the_default_check() {
     let draft = |last| Retry { last }.draft();
     let file = draft(0).check().assert_violates("answered").to_json();
-    let effort = Recheck::QUICK.accept_sample();
-    assert_fixed_with(folder_with(&file), &[draft(2)], effort);
-    let message = panic_message(|| assert_fixed_with(folder_with(&file), &[draft(1)], effort));
+    let effort = CheckOptions::new().budget(0.02).accept_sample();
+    assert_fixed_with(folder_with(&file), &[draft(2)], &effort);
+    let message = panic_message(|| assert_fixed_with(folder_with(&file), &[draft(1)], &effort));
     pin(message.lines().next().unwrap());
 
     let replay = |last| {

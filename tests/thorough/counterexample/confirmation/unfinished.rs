@@ -4,7 +4,7 @@ use splitbrain::catalog::{AnyModel, Scenarios};
 use splitbrain::engine::{NoObserver, Observer, Progress};
 use splitbrain::internal::LimitReached;
 use splitbrain::invariants::interrupt::abandon;
-use splitbrain::testing::{Recheck, assert_fixed_with};
+use splitbrain::testing::{CheckOptions, assert_fixed_with};
 use splitbrain::{
     Invariant, NodeId, Nothing, Outbox, Protocol, RecoveryConfig, Scenario, To, Units, Verdict,
     data,
@@ -36,7 +36,7 @@ impl Counter {
     }
 
     /// Replays the counterexample of [`Counter::BUGGY`], and accepts a sample.
-    fn replay(self, effort: Recheck, observer: &mut dyn Observer) -> Verdict {
+    fn replay(self, effort: CheckOptions, observer: &mut dyn Observer) -> Verdict {
         let file = Counter::BUGGY.scenario().explore().assert_violates("count").to_json();
         let model: &dyn AnyModel = &Scenarios::new("counter").check(self.scenario());
         model.recheck(&file, "bug.json", true, &effort.accept_sample(), observer).unwrap().result
@@ -66,7 +66,8 @@ impl Protocol for Counter {
 
 #[test]
 fn a_sample_has_all_the_requested_runs() {
-    let verdict = Counter::FIXED.replay(Recheck::default().states(5).runs(1_500), &mut NoObserver);
+    let verdict = Counter::FIXED
+        .replay(CheckOptions::new().budget(0.01).states(5).runs(1_500), &mut NoObserver);
     let Verdict::Holds { covered } = verdict else { panic!("{verdict}") };
     let runs = covered.split(' ').find_map(|word| word.replace(',', "").parse::<u64>().ok());
     assert!(runs >= Some(1_500), "{covered}");
@@ -78,12 +79,12 @@ fn a_sample_does_not_make_up_for_a_step_that_is_not_modelled() {
     let counter = || Counter { unsupported: Some(20), ..Counter::FIXED };
     for states in [5, 100] {
         let expected = "that is not modelled";
-        let effort = Recheck::default().states(states).accept_sample();
-        assert_fixed_with(&folder, &[Counter::FIXED.scenario()], effort);
+        let effort = CheckOptions::new().states(states).accept_sample();
+        assert_fixed_with(&folder, &[Counter::FIXED.scenario()], &effort);
 
-        let assertion = || assert_fixed_with(&folder, &[counter().scenario()], effort);
+        let assertion = || assert_fixed_with(&folder, &[counter().scenario()], &effort);
         line_with(&panic_message(assertion), expected);
-        line_with(&counter().replay(effort, &mut NoObserver).to_string(), expected);
+        line_with(&counter().replay(effort.clone(), &mut NoObserver).to_string(), expected);
     }
 }
 
@@ -102,11 +103,11 @@ fn a_replay_is_inconclusive_wherever_the_observer_stops_it() {
         }
     }
 
-    let effort = Recheck::default().states(5_000).runs(5);
+    let effort = CheckOptions::new().budget(0.01).states(5_000);
     let mut never = StopOnce { at: usize::MAX, looks: 0 };
-    assert!(Counter::FIXED.replay(effort, &mut never).holds());
+    assert!(Counter::FIXED.replay(effort.clone(), &mut never).holds());
     for at in (0..=8).map(|eighths| 1 + (never.looks - 1) * eighths / 8) {
-        let verdict = Counter::FIXED.replay(effort, &mut StopOnce { at, looks: 0 });
+        let verdict = Counter::FIXED.replay(effort.clone(), &mut StopOnce { at, looks: 0 });
         let Verdict::Inconclusive { why, .. } = verdict else { panic!("look {at}: {verdict}") };
         line_with(&why, "the observer says so");
     }
@@ -127,7 +128,7 @@ fn a_replay_is_inconclusive_if_a_limit_stops_the_default_check() {
 
     let file = Retry { last: 0 }.draft().check().assert_violates("answered").to_json();
     let model: &dyn AnyModel = &Scenarios::new("retry").explore(Retry { last: 2 }.draft());
-    let effort = Recheck::default().states(100).accept_sample();
+    let effort = CheckOptions::new().states(100).accept_sample();
     let replay = |observer: &mut dyn Observer| {
         model.recheck(&file, "bug.json", true, &effort, observer).unwrap().result
     };
@@ -177,7 +178,7 @@ fn an_assertion_fails_if_a_limit_stops_the_default_check() {
     };
     let recheck = || {
         let folder = saved(&scenario(2).explore(), "length");
-        assert_fixed_with(folder, &[scenario(3)], Recheck::default().states(5).accept_sample());
+        assert_fixed_with(folder, &[scenario(3)], CheckOptions::new().states(5).accept_sample());
     };
 
     let Some((code, printed)) = in_child(&[], recheck) else { return };
@@ -227,13 +228,13 @@ fn a_sample_does_not_make_up_for_an_undecided_run() {
         Scenario::new("worker", Worker { stuck_at, counts }, 1).client(jobs).invariant(idle)
     };
     let file = scenario(Some(1), false).explore().assert_violates("idle").to_json();
-    let effort = Recheck::default().states(3).runs(5).accept_sample();
-    assert_fixed_with(folder_with(&file), &[scenario(None, true)], effort);
+    let effort = CheckOptions::new().budget(0.01).accept_sample();
+    assert_fixed_with(folder_with(&file), &[scenario(None, true)], &effort);
 
     // No walk near the saved trace gets as far as the last job.
     let half_fixed = || scenario(Some(6), true);
     let expected = "undecided";
-    let assertion = || assert_fixed_with(folder_with(&file), &[half_fixed()], effort);
+    let assertion = || assert_fixed_with(folder_with(&file), &[half_fixed()], &effort);
     line_with(&panic_message(assertion), expected);
     let model: &dyn AnyModel = &Scenarios::new("worker").check(half_fixed());
     let report = model.recheck(&file, "bug.json", true, &effort, &mut NoObserver).unwrap();

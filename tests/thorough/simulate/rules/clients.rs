@@ -1,7 +1,7 @@
 //! Shrinking and the report of a stall know when a client sends its next input.
 
 use splitbrain::simulate::SimulationConfig;
-use splitbrain::testing::{Recheck, assert_fixed, assert_fixed_with};
+use splitbrain::testing::{CheckOptions, assert_fixed, assert_fixed_with};
 use splitbrain::*;
 use test_support::engine::require;
 use test_support::golden::panic_message;
@@ -115,11 +115,7 @@ fn a_shrunk_trace_keeps_its_clients_waiting() {
     assert!(
         panic_message(|| assert_fixed(&folder, &[scenario(Some(3))])).contains("still violates")
     );
-    assert_fixed_with(
-        folder,
-        &[scenario(None)],
-        Recheck::default().states(1_000).runs(20).accept_sample(),
-    );
+    assert_fixed_with(folder, &[scenario(None)], CheckOptions::new().budget(0.01).accept_sample());
 }
 
 #[test]

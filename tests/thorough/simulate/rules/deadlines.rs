@@ -2,7 +2,7 @@
 
 use splitbrain::simulate::{Fault, Plan, SimulationConfig, StallKind, TimedFault};
 use splitbrain::testing::{
-    Checked, Recheck, SimulationOptions, assert_fixed_with, assert_reproduces,
+    CheckOptions, Checked, SimulationOptions, assert_fixed_with, assert_reproduces,
 };
 use splitbrain::*;
 use test_support::engine::require;
@@ -205,7 +205,7 @@ fn a_repair_that_simulate_passes_is_a_fix() {
     assert_fixed_with(
         saved(&bug, "served"),
         &[repair],
-        Recheck::default().states(1_000).runs(20).accept_sample(),
+        CheckOptions::new().budget(0.01).accept_sample(),
     );
 }
 
@@ -263,7 +263,7 @@ fn a_stall_of_format_1_that_was_slow_keeps_its_deadline() {
 #[test]
 fn a_repair_may_count_for_longer_than_the_saved_run_has_waited() {
     let bug = scenario(1_000, 301, None, Bug::NeverTakesOver).simulate_using(&early_crash());
-    let sample = Recheck::default().states(1_000).runs(2).accept_sample();
+    let sample = CheckOptions::new().budget(0.01).accept_sample();
     assert_fixed_with(saved(&bug, "served"), &[scenario(1_000, 301, None, Bug::None)], sample);
 }
 

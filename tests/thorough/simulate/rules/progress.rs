@@ -2,7 +2,7 @@
 
 use splitbrain::report::Note;
 use splitbrain::simulate::{FaultKinds, SimulationConfig};
-use splitbrain::testing::{CheckOptions, Checked, Recheck, SimulationOptions, assert_fixed_with};
+use splitbrain::testing::{CheckOptions, Checked, SimulationOptions, assert_fixed_with};
 use splitbrain::{
     ClientId, Faults, Goal, Invariant, Node, NodeId, Nothing, Outbox, Protocol, Saved, Scenario,
     Span, To, Units, Verdict, data,
@@ -205,7 +205,11 @@ fn a_waiting_client_does_not_give_up_a_request_that_no_fault_can_have_lost() {
 fn a_repair_may_rely_on_waiting_clients() {
     let scenario = |answers_early| worker(100, answers_early, generated().progress(answered()));
     let folder = keep(&scenario(true).simulate(50, 1), "no-panic");
-    assert_fixed_with(&folder, &[scenario(false)], Recheck::QUICK.accept_sample());
+    assert_fixed_with(
+        &folder,
+        &[scenario(false)],
+        CheckOptions::new().budget(0.02).accept_sample(),
+    );
 }
 
 /// Only the first 1,000 ticks of an idle stretch are checked. Here a stretch has 10,000.

@@ -1,5 +1,6 @@
 //! The settings for checking that the violation of a saved counterexample is gone.
 
+use crate::check::costs::default_proof_states;
 use crate::counterexample::Counterexample;
 use crate::scenario::failure::needs::CheckBudget;
 use crate::system::untyped::AnyScenario;
@@ -12,69 +13,54 @@ const RUNS_FACTOR: u64 = 20;
 const DEFAULT_RUNS: (u64, u64) = (1_000, 100_000);
 /// The default and the greatest number of walks along a trace, and of runs with its inputs and faults.
 const RUNS_NEAR_TRACE: (u64, u64) = (100, 1_000);
-/// The default number of states up to which a search continues.
-const DEFAULT_STATES: usize = 1_000_000;
 /// The least budget of the default check. With less, it would hardly finish a run.
 const MIN_BUDGET: f64 = 0.01;
 
-/// The effort of the check that a fix must pass, in states and runs. It converts to
-/// [`CheckOptions`](crate::testing::CheckOptions), which has all other settings.
+/// The effort of the check that a fix must pass: the flags of `replay`, or what the options of a test say.
 ///
-/// By default, that is the [default check](crate::Scenario::check), with the budget that has found
-/// the file if that was greater. If you set `states` or `runs`, its budget is scaled by whichever is the
-/// smaller multiple of its default, down to a hundredth. Before an accepted sample misses a goal, it grows up to the
-/// default again. In a test, `SPLITBRAIN_BUDGET` multiplies the budget and the runs.
-///
-/// [`assert_fixed`](crate::testing::assert_fixed) says what counts as a fix.
+/// By default, that is the default check, with the budget that has found the file if that was greater.
+/// With `states` or `runs`, its budget is scaled by whichever is the smaller multiple of its default, down
+/// to a hundredth. Before an accepted sample misses a goal, it grows up to the default again.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[must_use]
-pub struct Recheck {
-    states: Option<usize>,
+pub struct FixEffort {
+    /// The number of states up to which a search continues if the check lacks only a proof.
+    pub(crate) states: Option<usize>,
+    /// The number of simulated runs that follow the check.
     runs: Option<u64>,
     pub(crate) accepts_sample: bool,
     /// The factor by which the environment of a test multiplies the effort.
     multiple: CheckBudget,
 }
 
-impl Default for Recheck {
+impl Default for FixEffort {
     /// The default check, which must hold.
-    fn default() -> Recheck {
-        Recheck { states: None, runs: None, accepts_sample: false, multiple: CheckBudget::DEFAULT }
+    fn default() -> FixEffort {
+        FixEffort {
+            states: None,
+            runs: None,
+            accepts_sample: false,
+            multiple: CheckBudget::DEFAULT,
+        }
     }
 }
 
-impl Recheck {
+impl FixEffort {
     /// 20,000 states and 200 runs, which is a fiftieth of the default budget.
-    pub const QUICK: Recheck = Recheck {
+    pub(crate) const QUICK: FixEffort = FixEffort {
         states: Some(20_000),
         runs: Some(200),
         accepts_sample: false,
         multiple: CheckBudget::DEFAULT,
     };
 
-    /// Sets the number of states up to which a search continues if the check lacks only a proof. The
-    /// default is a million, or 20,000 for an unmodified program, whose steps cost much more.
-    pub fn states(self, states: usize) -> Recheck {
-        Recheck { states: Some(states), ..self }
-    }
-
-    /// Sets the number of simulated runs that follow the check, which is at least one. By default there
-    /// are none, unless a simulation has found the file. There are then 20 times as many as that took,
-    /// and at least 1,000. They exceed 100,000 only to match it.
-    pub fn runs(self, runs: u64) -> Recheck {
-        Recheck { runs: Some(runs.max(1)), ..self }
-    }
-
-    /// Counts the violation as fixed if the check lacks only a proof, as
-    /// [`assert_no_violation`](crate::testing::Checked::assert_no_violation) does. A sample can miss a
-    /// bug that is still there.
-    pub fn accept_sample(self) -> Recheck {
-        Recheck { accepts_sample: true, ..self }
+    /// Returns the effort that the flags of `replay` ask for.
+    pub fn new(states: Option<usize>, runs: Option<u64>, accepts_sample: bool) -> FixEffort {
+        FixEffort { states, runs, accepts_sample, ..FixEffort::default() }
     }
 
     /// Returns these settings with `factor` times the effort.
-    pub(crate) fn multiplied(self, factor: f64) -> Recheck {
-        Recheck { multiple: CheckBudget::new(factor), ..self }
+    pub(crate) fn multiplied(self, factor: f64) -> FixEffort {
+        FixEffort { multiple: CheckBudget::new(factor), ..self }
     }
 
     /// Returns the factor for the effort that a file or a proof needs, which is never lowered.
@@ -85,14 +71,14 @@ impl Recheck {
     /// Returns the budget of the check as a multiple of the default, if these settings choose it.
     pub(crate) fn budget(&self, scenario: &AnyScenario) -> Option<f64> {
         let states =
-            self.states.map_or(1.0, |states| states as f64 / default_states(scenario) as f64);
+            self.states.map_or(1.0, |states| states as f64 / default_proof_states(scenario) as f64);
         let runs = self.runs.map_or(1.0, |runs| runs as f64 / DEFAULT_RUNS.0 as f64);
         let budget = states.min(runs).max(MIN_BUDGET) * self.multiple.factor();
         (self.states.is_some() || self.runs.is_some()).then_some(budget)
     }
 
     pub(crate) fn max_states(&self, scenario: &AnyScenario) -> usize {
-        (self.states.unwrap_or(default_states(scenario)) as f64 * self.growth()) as usize
+        (self.states.unwrap_or(default_proof_states(scenario)) as f64 * self.growth()) as usize
     }
 
     pub(crate) fn own_runs(&self) -> Option<u64> {
@@ -117,7 +103,7 @@ impl Recheck {
     /// Returns a note if these settings make that sample likely to miss the same bug.
     pub(crate) fn small_sample_note(&self, file: &Counterexample) -> Option<String> {
         let (runs, needed) = (self.own_runs()?, file.runs_to_find());
-        let enough = needed.saturating_mul(RUNS_FACTOR).min(Recheck::default().sample(file));
+        let enough = needed.saturating_mul(RUNS_FACTOR).min(FixEffort::default().sample(file));
         (runs < enough).then(|| {
             let [runs, needed] = [runs, needed].map(|count| pluralize(count, "run"));
             format!(
@@ -125,10 +111,6 @@ impl Recheck {
             )
         })
     }
-}
-
-fn default_states(scenario: &AnyScenario) -> usize {
-    scenario.profile().search_states.unwrap_or(DEFAULT_STATES)
 }
 
 /// Multiplies a number of runs. Unless there are none, at least one is left.
