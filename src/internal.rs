@@ -26,7 +26,7 @@ pub use crate::util::words::pluralize;
 pub use crate::catalog::list_parameter::ListParameter;
 pub use crate::counterexample::error::{what_has_changed, what_is_wrong, what_is_wrong_in};
 pub use crate::counterexample::files::{
-    fitting_name, read, try_to_write, write_atomically, write_to_first_free, write_whole,
+    FileLock, fitting_name, read, try_to_write, write_to_first_free, write_whole,
 };
 pub use crate::counterexample::listing::FolderListing;
 pub use crate::explain::notation::abbreviate;

@@ -1,13 +1,14 @@
 //! Reads text files, and writes them without losing their old contents on an error.
 
-use std::fs::{self, File};
-use std::io::{Error, ErrorKind, Read, Result, Seek, Write};
+use std::fs::{self, File, TryLockError};
+use std::io::{Error, ErrorKind, Result, Write};
 use std::path::{Path, PathBuf};
 
 use splitbrain_text::{head, tail};
+use tempfile::TempPath;
 
 use super::FileError;
-use crate::util::folder::{create_dir_synced, create_temporary, parent_dir, sync_dir};
+use crate::util::folder::{create_dir_synced, parent_dir, sync_dir};
 use crate::util::input::{FileKind, Input};
 
 /// The length of a file's stem in bytes. File systems allow 255 for a name, including the number,
@@ -44,38 +45,23 @@ pub(super) fn hint(source: &Error) -> &'static str {
 
 /// Writes `text` to `path`, and creates missing folders.
 ///
-/// A regular file is replaced atomically and keeps its mode. If it may be written but not replaced
-/// (it is a mount point, or its folder is read-only), it is overwritten in place, which a crash can
-/// interrupt. A pipe or a device is appended to.
+/// A regular file is replaced atomically and keeps its mode: even after a crash or a power failure,
+/// it has either its old or its new contents. A pipe or a device is appended to.
 ///
 /// # Errors
-/// The file cannot be written. It then keeps its old contents.
+/// The file cannot be replaced, for example because it is a mount point or its folder is read-only.
+/// It then keeps its old contents.
 pub fn write_whole(path: &Path, text: &str) -> std::result::Result<(), FileError> {
-    let replaced = match Target::from_path(path).map_err(unwritable(path))? {
+    match Target::from_path(path).map_err(unwritable(path))? {
         Target::Stream => {
             let file = File::options().append(true).open(path);
-            let written = file.and_then(|mut file| file.write_all(text.as_bytes()));
-            return written.map_err(unwritable(path));
+            file.and_then(|mut file| file.write_all(text.as_bytes())).map_err(unwritable(path))
         }
-        Target::File(file) => match file.replace(text) {
-            Err(error) if file.allows_only_overwriting(&error) => {
-                return overwrite(&file.path, text.as_bytes()).map_err(unwritable(path));
-            }
-            replaced => replaced.map(|()| file),
-        },
-    };
-    replaced.map_err(unwritable(path))?.sync_parent()
-}
-
-/// Like [`write_whole`], but never writes in place: even after a crash or a power failure, the file
-/// has either its old or its new contents.
-///
-/// # Errors
-/// The file cannot be replaced. It then keeps its old contents.
-pub fn write_atomically(path: &Path, text: &str) -> std::result::Result<(), FileError> {
-    let file = Target::regular(path).map_err(unwritable(path))?;
-    file.replace(text).map_err(unwritable(path))?;
-    file.sync_parent()
+        Target::File(file) => {
+            file.draft(text).and_then(Draft::replace).map_err(unwritable(path))?;
+            file.sync_parent()
+        }
+    }
 }
 
 /// Saves `text` under the first of `paths` that is free or already holds that text, and returns
@@ -93,8 +79,10 @@ pub fn write_to_first_free(
     for path in paths {
         if fs::symlink_metadata(&path).is_err() {
             let file = Target::regular(&path).map_err(unwritable(&path))?;
-            if file.create(text).map_err(unwritable(&path))? {
-                return file.sync_parent().map(|()| path);
+            match file.draft(text).and_then(Draft::create) {
+                Ok(()) => return file.sync_parent().map(|()| path),
+                Err(error) if error.kind() == ErrorKind::AlreadyExists => {}
+                Err(error) => return Err(unwritable(&path)(error)),
             }
         }
         if path.is_file() && read(&path, FileKind::Run).is_ok_and(|existing| existing == text) {
@@ -114,17 +102,12 @@ pub fn try_to_write(path: &Path) -> std::result::Result<(), FileError> {
         Target::Stream if path.is_dir() => Err(ErrorKind::IsADirectory.into()),
         // The reader of a pipe would take a probe for the text.
         Target::Stream => Ok(()),
-        Target::File(file) => match TempFile::new_in(parent_dir(&file.path)) {
-            Err(error) if file.allows_only_overwriting(&error) => {
-                File::options().write(true).open(&file.path).map(drop)
-            }
-            temp => temp.map(drop),
-        },
+        Target::File(file) => temporary_beside(&file.path).map(drop),
     });
     result.map_err(unwritable(path))
 }
 
-fn unwritable(path: &Path) -> impl Fn(Error) -> FileError {
+pub(crate) fn unwritable(path: &Path) -> impl Fn(Error) -> FileError {
     move |source| FileError::Unwritable { path: path.to_path_buf(), source }
 }
 
@@ -172,39 +155,14 @@ struct RegularFile {
 }
 
 impl RegularFile {
-    /// Writes `text` to a temporary file in the same folder, and syncs it.
-    fn write_temp(&self, text: &str) -> Result<TempFile> {
-        let mut temp = TempFile::new_in(parent_dir(&self.path))?;
+    fn draft(&self, text: &str) -> Result<Draft> {
+        let (mut file, temporary) = temporary_beside(&self.path)?;
         if let Some(mode) = &self.mode {
-            temp.file.set_permissions(mode.clone())?;
+            file.set_permissions(mode.clone())?;
         }
-        temp.file.write_all(text.as_bytes())?;
-        temp.file.sync_all()?;
-        Ok(temp)
-    }
-
-    fn replace(&self, text: &str) -> Result<()> {
-        self.write_temp(text)?.rename_to(&self.path)
-    }
-
-    /// Creates the file, and returns false if it exists.
-    fn create(&self, text: &str) -> Result<bool> {
-        let temp = self.write_temp(text)?;
-        // Unlike a rename, a link fails if the name is taken.
-        match fs::hard_link(&temp.path, &self.path) {
-            Ok(()) => Ok(true),
-            Err(_) if fs::symlink_metadata(&self.path).is_ok() => Ok(false),
-            // Some file systems have no hard links.
-            Err(_) => temp.rename_to(&self.path).map(|()| true),
-        }
-    }
-
-    /// Whether `error` says that the file cannot be replaced by another. A full or failing disk
-    /// does not count: writing in place would then put the only copy at risk.
-    fn allows_only_overwriting(&self, error: &Error) -> bool {
-        use ErrorKind::{CrossesDevices, PermissionDenied, ReadOnlyFilesystem, ResourceBusy};
-        let kinds = [CrossesDevices, PermissionDenied, ReadOnlyFilesystem, ResourceBusy];
-        self.mode.is_some() && kinds.contains(&error.kind())
+        file.write_all(text.as_bytes())?;
+        file.sync_all()?;
+        Ok(Draft { temporary, path: self.path.clone() })
     }
 
     /// Makes the file's entry in its folder durable.
@@ -216,48 +174,68 @@ impl RegularFile {
     }
 }
 
-/// A temporary file that is removed on drop, unless it was renamed.
-struct TempFile {
+/// Creates a hidden file in the folder of `path`, which is removed when its `TempPath` is dropped.
+fn temporary_beside(path: &Path) -> Result<(File, TempPath)> {
+    // Unlike `tempfile_in`, this gives it the mode of any new file, and keeps its name out of errors.
+    let create = |path: &Path| File::create_new(path);
+    let file = tempfile::Builder::new().prefix(".splitbrain-").make_in(parent_dir(path), create)?;
+    Ok(file.into_parts())
+}
+
+/// The new contents of a file, which are on the disk under a temporary name.
+pub(crate) struct Draft {
+    temporary: TempPath,
     path: PathBuf,
+}
+
+impl Draft {
+    /// Writes `text` beside the regular file `path`, and creates missing folders.
+    pub(crate) fn new(path: &Path, text: &str) -> std::result::Result<Draft, FileError> {
+        Target::regular(path).and_then(|file| file.draft(text)).map_err(unwritable(path))
+    }
+
+    /// Replaces the file atomically. The caller syncs its folder.
+    pub(crate) fn replace(self) -> Result<()> {
+        Ok(self.temporary.persist(self.path)?)
+    }
+
+    /// Like `replace`, but fails with `AlreadyExists` if the file exists.
+    fn create(self) -> Result<()> {
+        Ok(self.temporary.persist_noclobber(self.path)?)
+    }
+}
+
+/// Excludes other holders of this lock from a file, until it is dropped or the process ends.
+///
+/// Each save replaces the file, so the lock is on a hidden one beside it.
+pub struct FileLock {
     file: File,
+    path: PathBuf,
 }
 
-impl Drop for TempFile {
+impl FileLock {
+    /// Locks `path`, which need not exist. Returns `None` if it is in use.
+    ///
+    /// # Errors
+    /// The path is not a regular file, or its folder cannot be written.
+    pub fn try_new(path: &Path) -> std::result::Result<Option<FileLock>, FileError> {
+        let lock = Target::regular(path).and_then(|target| {
+            let name = target.path.file_name().unwrap_or_default().display().to_string();
+            let path = target.path.with_file_name(format!(".{}.lock", fitting_name(name)));
+            let file = File::options().write(true).create(true).truncate(false).open(&path)?;
+            // Some network file systems have no locks.
+            let is_held = matches!(file.try_lock(), Err(TryLockError::WouldBlock));
+            let is_removed = file.metadata()?.len() > 0;
+            Ok((!is_held && !is_removed).then(|| FileLock { file, path }))
+        });
+        lock.map_err(unwritable(path))
+    }
+}
+
+impl Drop for FileLock {
+    /// Removes the hidden file. A process that has already opened it could still lock it, so it gets
+    /// a length as a sign. A leftover file is harmless.
     fn drop(&mut self) {
-        // A leftover file is not worth an error.
-        drop(fs::remove_file(&self.path));
+        drop(fs::remove_file(&self.path).and_then(|()| self.file.set_len(1)));
     }
-}
-
-impl TempFile {
-    fn new_in(folder: &Path) -> Result<TempFile> {
-        create_temporary(folder).map(|(path, file)| TempFile { path, file })
-    }
-
-    fn rename_to(mut self, path: &Path) -> Result<()> {
-        fs::rename(&self.path, path)?;
-        // The name is free again, and a process with the same id in another container may take it.
-        // The draft must not remove that one's file.
-        self.path.clear();
-        Ok(())
-    }
-}
-
-/// Overwrites a file in place, and restores its old contents on an error.
-fn overwrite(path: &Path, new: &[u8]) -> Result<()> {
-    let mut file = File::options().read(true).write(true).open(path)?;
-    let mut old = Vec::new();
-    file.read_to_end(&mut old)?;
-    let (head, tail) = new.split_at(new.len().min(old.len()));
-    // The file grows first, so that a full disk is noticed before an old byte changes.
-    if let Err(error) = file.write_all(tail).and_then(|()| file.sync_all()) {
-        return file.set_len(old.len() as u64).and(Err(error));
-    }
-    let mut write_start = |bytes: &[u8], len: usize| {
-        file.rewind()?;
-        file.write_all(bytes)?;
-        file.set_len(len as u64)?;
-        file.sync_all()
-    };
-    write_start(head, new.len()).inspect_err(|_| drop(write_start(&old, old.len())))
 }

@@ -81,20 +81,15 @@ fn generated_tests_survive_every_error() {
 }
 
 #[test]
-fn a_file_that_cannot_be_replaced_is_overwritten_unless_the_disk_is_full() {
+fn a_file_that_cannot_be_replaced_is_not_overwritten() {
     let disk = FailingDisk::compile();
     let dir = tempfile::tempdir().expect("a folder");
-    let (_, expected, _) = run(&disk, &[], dir.path(), "explain FILE");
-    let mounted_or_read_only: [Errors; 2] = [&[("FAIL_RENAME", EBUSY)], &[("FAIL_CREATE", EACCES)]];
-    for (errors, old) in mounted_or_read_only.into_iter().zip([1, 100_000]) {
-        fs::write(dir.path().join("out"), "x".repeat(old)).expect("written");
-        assert_eq!(run(&disk, errors, dir.path(), "explain FILE --out out").0, 0, "{errors:?}");
-        assert_eq!(read_text(dir.path().join("out")), expected);
-    }
     fs::write(dir.path().join("out"), "old").expect("written");
-    let full: Errors = &[("FAIL_CREATE", EACCES), ("FAIL_WRITE", ENOSPC)];
-    assert_eq!(run(&disk, full, dir.path(), "explain FILE --out out").0, 2);
-    assert_eq!(read_text(dir.path().join("out")), "old");
+    let mounted_or_read_only: [Errors; 2] = [&[("FAIL_RENAME", EBUSY)], &[("FAIL_CREATE", EACCES)]];
+    for errors in mounted_or_read_only {
+        assert_eq!(run(&disk, errors, dir.path(), "explain FILE --out out").0, 2, "{errors:?}");
+        assert_eq!(read_text(dir.path().join("out")), "old");
+    }
 }
 
 #[test]

@@ -4,7 +4,7 @@ use std::io::{self, Error, ErrorKind};
 use std::path::PathBuf;
 
 use splitbrain::internal::input::{FileKind, Input};
-use splitbrain::internal::{what_has_changed, write_atomically};
+use splitbrain::internal::{what_has_changed, write_whole};
 use splitbrain::serde::Serialize;
 use splitbrain::serde::de::DeserializeOwned;
 use splitbrain::{NodeId, Protocol};
@@ -64,7 +64,7 @@ impl<P: Protocol> File<P> {
     pub(crate) fn save(&mut self, state: &P::State) -> io::Result<()> {
         if self.saved() != Some(state) {
             let text = (self.serialize)(self.identity, state)?;
-            write_atomically(&self.path, &text).map_err(Error::other)?;
+            write_whole(&self.path, &text).map_err(Error::other)?;
             self.saved = Some(state.clone());
         }
         Ok(())

@@ -3,8 +3,9 @@
 use std::fs;
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::process::Command;
+use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 
-use splitbrain::internal::write_whole;
+use splitbrain::internal::{FileLock, write_to_first_free, write_whole};
 use test_support::deadline::TimedCommand;
 use test_support::files::read_text;
 
@@ -24,6 +25,38 @@ fn the_target_of_a_link_is_written_and_keeps_its_mode() {
 }
 
 #[test]
+fn a_new_file_has_the_mode_of_any_other() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let paths = ["plain", "whole", "free"].map(|name| folder.path().join(name));
+    fs::write(&paths[0], "").expect("a new file");
+    write_whole(&paths[1], "").expect("a new file");
+    write_to_first_free([paths[2].clone()], "").expect("a new file");
+    let modes = paths.map(|path| fs::metadata(path).expect("the file").permissions().mode());
+    assert_eq!(modes, [modes[0]; 3]);
+}
+
+#[test]
+fn a_lock_has_one_holder_at_a_time_under_any_name_and_leaves_no_file() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let paths = ["file", "link"].map(|name| folder.path().join(name));
+    symlink("file", &paths[1]).expect("a link");
+    let is_held = AtomicBool::new(false);
+    let hold_often = |path| {
+        for _ in 0..2_000 {
+            let Some(_lock) = FileLock::try_new(path).expect("a folder") else { continue };
+            assert!(!is_held.swap(true, SeqCst));
+            std::thread::yield_now();
+            is_held.store(false, SeqCst);
+        }
+    };
+    std::thread::scope(|threads| {
+        paths.iter().chain(&paths).for_each(|path| _ = threads.spawn(|| hold_often(path)));
+    });
+    assert!(FileLock::try_new(&paths[0]).expect("a folder").is_some());
+    assert_eq!(fs::read_dir(&folder).expect("the folder").count(), 1);
+}
+
+#[test]
 fn a_pipe_is_written_into() {
     let folder = tempfile::tempdir().expect("a folder");
     let pipe = folder.path().join("pipe");
@@ -37,7 +70,7 @@ fn a_pipe_is_written_into() {
 }
 
 #[test]
-fn in_a_read_only_folder_an_existing_file_is_written_and_a_new_one_is_refused() {
+fn in_a_read_only_folder_no_file_is_written() {
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("file.json");
     let other = folder.path().join("other.json");
@@ -46,8 +79,8 @@ fn in_a_read_only_folder_an_existing_file_is_written_and_a_new_one_is_refused() 
     mode(0o500).expect("a mode");
     // Root ignores permissions.
     let is_read_only = fs::File::create(folder.path().join("probe")).is_err();
-    write_whole(&file, "second").expect("a file that may be written");
-    assert_eq!(read_text(&file), "second");
+    assert_eq!(write_whole(&file, "second").is_err(), is_read_only);
+    assert_eq!(read_text(&file), if is_read_only { "first" } else { "second" });
     assert_eq!(write_whole(&other, "new").is_err(), is_read_only);
     mode(0o700).expect("a mode");
 }

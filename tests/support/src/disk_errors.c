@@ -1,4 +1,4 @@
-// Makes C library calls fail in a program that loads this with LD_PRELOAD. Each variable holds the
+// Makes calls fail in a program that loads this with LD_PRELOAD. Each variable holds the
 // errno to return:
 //
 //   FAIL_CREATE       creating a new file with O_EXCL
@@ -9,8 +9,11 @@
 #define _GNU_SOURCE
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/filter.h>
+#include <linux/seccomp.h>
 #include <stdarg.h>
 #include <stdlib.h>
+#include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -53,10 +56,18 @@ int fsync(int fd) {
 
 int fdatasync(int fd) { return fsync(fd); }
 
-int rename(const char *from, const char *to) {
-    return fails("FAIL_RENAME") ? -1 : syscall(SYS_renameat2, AT_FDCWD, from, AT_FDCWD, to, 0);
-}
-
-int linkat(int from_fd, const char *from, int to_fd, const char *to, int flags) {
-    return fails("FAIL_RENAME") ? -1 : syscall(SYS_linkat, from_fd, from, to_fd, to, flags);
+// tempfile renames without the C library, so the kernel has to refuse these calls.
+__attribute__((constructor)) static void refuse_renames(void) {
+    if (!fails("FAIL_RENAME")) return;
+#define REFUSE(call) \
+    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, call, 0, 1), BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | errno)
+    struct sock_filter filter[] = {
+        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, 0), // The number of the call.
+        REFUSE(SYS_renameat),
+        REFUSE(SYS_renameat2),
+        REFUSE(SYS_linkat),
+        BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
+    };
+    struct sock_fprog program = {sizeof filter / sizeof *filter, filter};
+    if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) || prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &program)) abort();
 }

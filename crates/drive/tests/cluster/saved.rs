@@ -106,7 +106,6 @@ fn the_state_and_the_log_survive_every_error() {
 
     let disk = FailingDisk::compile();
     let dir = tempfile::tempdir().expect("a folder");
-    // Other files would be overwritten in place after these.
     let irreplaceable: [Errors; 2] = [&[("FAIL_RENAME", EBUSY)], &[("FAIL_CREATE", EACCES)]];
     let state_cases = FAILURES.into_iter().chain(irreplaceable).map(|errors| ("state", errors));
     let full: Errors = &[("FAIL_WRITE", ENOSPC)];

@@ -17,7 +17,7 @@ use std::path::{Path, PathBuf};
 use crate::explore::packed::large::block::{BlockSummary, StateBlock};
 use crate::explore::packed::large::checkpoint::Checkpoint;
 use crate::explore::packed::large::encoding::{checksum, try_value, value_part};
-use crate::util::folder::{create_temporary, sync_dir};
+use crate::util::folder::sync_dir;
 use crate::util::lists::SharedSort;
 use crate::util::shell;
 use crate::util::words::pluralize;
@@ -219,10 +219,7 @@ pub(crate) struct Archive {
 impl Archive {
     /// Creates an empty archive. Its files are unlinked, so they vanish however the process ends.
     pub(super) fn temporary(dir: &Path) -> io::Result<Archive> {
-        Archive::from_files(dir, &|_| {
-            let (path, file) = create_temporary(dir)?;
-            fs::remove_file(path).map(|()| file)
-        })
+        Archive::from_files(dir, &|_| tempfile::tempfile_in(dir))
     }
 
     /// Opens the archive called `name` as it was at its last checkpoint; it is empty if it has
