@@ -193,6 +193,10 @@ def compared(sends: Sends) -> Sends:
 
 
 def test(folder: str) -> None:
+    contents = Path(folder, "splitbrain-suite.txt")
+    files = contents.read_text().splitlines() if contents.exists() else []
+    missing = [file for file in files if not Path(folder, file).exists()]
+    assert not missing, f"the suite in {folder} is incomplete: {missing}"
     paths = sorted(Path(folder).glob("tests/*.json"))
     assert paths, f"{folder} has no tests"
     for path in paths:

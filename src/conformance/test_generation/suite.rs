@@ -8,12 +8,14 @@ use serde_json::Value as Json;
 use crate::conformance::exchange::{Response, Stimulus, exchanges};
 use crate::conformance::fields::too_deep;
 use crate::counterexample::error::is_too_deep;
+use crate::counterexample::files::{Draft, unwritable};
 use crate::counterexample::format::Kind;
-use crate::counterexample::{Counterexample, FileError, FoundBy, read, write_whole};
+use crate::counterexample::{Counterexample, FileError, FoundBy, read};
 use crate::protocol::NodeId;
 use crate::scenario::Violation;
 use crate::shrink::Minimality;
 use crate::system::untyped::{AnyScenario, AnyStep, ValueRole};
+use crate::util::folder::sync_dir;
 use crate::util::input::FileKind;
 use crate::util::lists::SharedSort;
 
@@ -29,6 +31,11 @@ const RUNS: &str = "runs";
 /// The file that lists the goals which no test reaches, one per line. It exists only if there are
 /// any.
 const MISSED_GOALS: &str = "missed-goals.txt";
+/// The file that lists the files on which a pass depends, one per line. Suites of 0.2.0 and earlier
+/// lack it.
+const CONTENTS: &str = "splitbrain-suite.txt";
+/// The text of that list while the files are being replaced.
+const UNFINISHED: &str = "(unfinished)\n";
 
 /// A suite of tests generated from a model.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -177,8 +184,9 @@ impl Suite {
     ///
     /// # Errors
     ///
-    /// The folder has no tests, or a file is not a valid test.
+    /// The folder has no tests, the suite is incomplete, or a file is not a valid test.
     pub fn load(folder: impl AsRef<Path>) -> Result<Suite, FileError> {
+        check_complete(folder.as_ref())?;
         let [folder, missed] = [TESTS, MISSED_GOALS].map(|name| folder.as_ref().join(name));
         let files = numbered_files(&folder)
             .map_err(|source| FileError::Unreadable { path: folder.clone(), source })?;
@@ -193,30 +201,75 @@ impl Suite {
     }
 
     /// Writes each test as `tests/001.json` and so on, and its trace as `runs/001.json`. Goals
-    /// that no test reaches are listed in `missed-goals.txt`. An earlier suite in the folder is
-    /// removed.
+    /// that no test reaches are listed in `missed-goals.txt`. `splitbrain-suite.txt` lists that file
+    /// and the tests.
+    ///
+    /// An earlier suite in the folder is replaced only when all of this one is on the disk. If that
+    /// last step is interrupted, [`load`](Suite::load) refuses the folder. Other files stay.
     ///
     /// # Errors
     ///
     /// A file cannot be written, the folder has unrelated files with such names, or generating the
     /// tests was stopped.
     pub fn save(&self, folder: impl AsRef<Path>) -> Result<(), FileError> {
+        let folder = folder.as_ref();
+        let failed = |why| FileError::Unknown { place: folder.display().to_string(), why };
         if let Some(reason) = &self.stopped {
-            let reason = format!("the suite is incomplete, and is not saved: {reason}");
-            return Err(FileError::Unknown {
-                place: folder.as_ref().display().to_string(),
-                why: reason,
-            });
+            return Err(failed(format!("the suite is incomplete, and is not saved: {reason}")));
         }
-        let [tests, runs] = [TESTS, RUNS].map(|name| folder.as_ref().join(name));
+        let surplus = self.surplus_in(folder)?;
+
+        // The folders may have other files, so they cannot be replaced by a rename.
+        let (mut drafts, mut contents) = (Vec::new(), String::new());
+        for test in &self.tests {
+            let file = format!("{}.json", test.name);
+            drafts.push(Draft::new(&folder.join(TESTS).join(&file), &test.to_json())?);
+            contents += &format!("{TESTS}/{file}\n");
+            if !test.run.is_empty() {
+                drafts.push(Draft::new(&folder.join(RUNS).join(&file), &test.run)?);
+            }
+        }
+        if !self.missed_goals.is_empty() {
+            let goals = self.missed_goals.join("\n") + "\n";
+            drafts.push(Draft::new(&folder.join(MISSED_GOALS), &goals)?);
+            contents += &format!("{MISSED_GOALS}\n");
+        }
+        let list = folder.join(CONTENTS);
+        let contents = Draft::new(&list, &contents)?;
+        Draft::new(&list, UNFINISHED)?.replace().map_err(unwritable(&list))?;
+
+        let replace_all = || {
+            sync_dir(folder)?;
+            drafts.into_iter().try_for_each(Draft::replace)?;
+            surplus.iter().try_for_each(std::fs::remove_file)?;
+            let folders = [folder.join(TESTS), folder.join(RUNS), folder.to_path_buf()];
+            folders.iter().filter(|folder| folder.exists()).try_for_each(|it| sync_dir(it))?;
+            contents.replace()?;
+            sync_dir(folder)
+        };
+        replace_all()
+            .map_err(|error| failed(format!("the suite may be incomplete: {error}; save it again")))
+    }
+
+    /// Returns the files of an earlier suite in `folder` that this one does not have.
+    ///
+    /// # Errors
+    ///
+    /// The folder has a numbered file that belongs to no suite.
+    fn surplus_in(&self, folder: &Path) -> Result<Vec<PathBuf>, FileError> {
+        let [tests, runs] = [TESTS, RUNS].map(|name| folder.join(name));
         let [old, old_runs] =
             [&tests, &runs].map(|folder| numbered_files(folder).unwrap_or_default());
         let run_of = |test: &PathBuf| runs.join(test.file_name().unwrap_or_default());
         let is_test = |path: &&PathBuf| {
             read(path, FileKind::Run).is_ok_and(|text| text.contains(&format!("\"{FORMAT}\"")))
         };
-        let owned: Vec<PathBuf> =
+        let mut owned: Vec<PathBuf> =
             old.iter().filter(is_test).flat_map(|path| [path.clone(), run_of(path)]).collect();
+        // The run of a lost test must not prevent its repair.
+        let listed = read(&folder.join(CONTENTS), FileKind::Run).unwrap_or_default();
+        let lost = listed.lines().map(|file| folder.join(file)).filter(|test| !test.exists());
+        owned.extend(lost.map(|test| run_of(&test)).filter(|run| old_runs.contains(run)));
         if let Some(other) = old.iter().chain(&old_runs).find(|path| !owned.contains(path)) {
             let reason =
                 "it is not part of an earlier suite and could be overwritten; name another \
@@ -227,29 +280,36 @@ impl Suite {
         let is_kept = |path: &PathBuf| {
             self.tests.iter().any(|test| path.file_stem().is_some_and(|stem| *stem == *test.name))
         };
-        for path in owned.into_iter().filter(|path| path.exists() && !is_kept(path)) {
-            std::fs::remove_file(&path).map_err(|source| FileError::Unwritable { path, source })?;
-        }
-        let path = folder.as_ref().join(MISSED_GOALS);
-        if !self.missed_goals.is_empty() {
-            write_whole(&path, &(self.missed_goals.join("\n") + "\n"))?;
-        } else if path.exists() {
-            std::fs::remove_file(&path).map_err(|source| FileError::Unwritable { path, source })?;
-        }
-        for test in &self.tests {
-            let file = format!("{}.json", test.name);
-            write_whole(&tests.join(&file), &test.to_json())?;
-            if !test.run.is_empty() {
-                write_whole(&runs.join(&file), &test.run)?;
-            }
-        }
-        Ok(())
+        // A run goes before its test, by which the next save would recognize it.
+        let surplus = owned.into_iter().rev().filter(|path| !is_kept(path));
+        let goals = self.missed_goals.is_empty().then(|| folder.join(MISSED_GOALS));
+        Ok(surplus.chain(goals).filter(|path| path.exists()).collect())
     }
 
     /// Returns the total number of steps.
     pub fn steps(&self) -> usize {
         self.tests.iter().map(|test| test.steps.len()).sum()
     }
+}
+
+/// Checks that the save of the suite in `folder` has finished, and that none of its files is missing.
+fn check_complete(folder: &Path) -> Result<(), FileError> {
+    let list = folder.join(CONTENTS);
+    if !list.exists() {
+        return Ok(());
+    }
+    let contents = read(&list, FileKind::Run)?;
+    let cause = match contents.lines().find(|file| !folder.join(file).exists()) {
+        None => return Ok(()),
+        Some(_) if contents == UNFINISHED => "its save has not finished".to_string(),
+        Some(file) => format!("{file} is missing, although {CONTENTS} lists it"),
+    };
+    Err(FileError::Unknown {
+        place: folder.display().to_string(),
+        why: format!(
+            "the suite is incomplete: {cause}; generate the tests again (`splitbrain gen-tests`)"
+        ),
+    })
 }
 
 /// Returns the numbered JSON files in a folder, in order.

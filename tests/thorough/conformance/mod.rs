@@ -7,6 +7,7 @@ mod formats;
 mod generated_tests;
 mod lines;
 mod random;
+mod saved_suites;
 mod simulated_runs;
 mod verdicts;
 
