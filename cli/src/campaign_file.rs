@@ -1,6 +1,6 @@
 //! The campaign file: a campaign's settings and its results so far, from which it can resume.
 
-use std::cell::{Cell, RefCell};
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -13,7 +13,7 @@ use splitbrain::counterexample::FileError;
 use splitbrain::internal::exact;
 use splitbrain::internal::input::{FileKind, too_large};
 use splitbrain::internal::text::{MAX_RECORD_BYTES, shortened};
-use splitbrain::internal::{read, what_is_wrong_in, write_whole};
+use splitbrain::internal::{FileLock, read, what_is_wrong_in, write_whole};
 use splitbrain::report::SimulateReport;
 use splitbrain::simulate::{Campaign, CampaignState, CampaignStateV1, Plans, Sampler, Until};
 
@@ -25,7 +25,7 @@ use crate::shard::Shard;
 /// The value of the `format` field.
 const FORMAT: &str = "splitbrain-campaign";
 /// The version of the format written. Raise it for any new field.
-const VERSION: u64 = 2;
+const VERSION: u64 = 3;
 /// The limit on the records of the user's programs, each of which lists the files that they read.
 const MAX_PROGRAMS_BYTES: usize = 64 << 20;
 /// The settings that a file leaves out if they are false.
@@ -64,6 +64,10 @@ struct ShardInfo {
 }
 
 impl<R> File<R> {
+    fn system(&self) -> System {
+        System(self.campaign["system"].clone())
+    }
+
     /// Returns the checksum of a shard's file, whose results are serialized like `results`.
     fn checksum(
         &self,
@@ -114,8 +118,14 @@ pub(crate) struct CampaignFile {
     programs: Option<&'static dyn Programs>,
     /// All distinct records of `programs`, so that an edit between two writes is noticed too.
     records: RefCell<Vec<Value>>,
-    /// The runs in a file of an earlier format, which is not rewritten until there are more.
-    migrated_runs: Cell<Option<u64>>,
+}
+
+/// Reserves `path` for this campaign, until the lock is dropped.
+pub(crate) fn lock(path: &Path) -> Result<FileLock, CliError> {
+    FileLock::try_new(path)?.ok_or_else(|| {
+        let path = path.display();
+        CliError(format!("another campaign is using {path}; wait for it, or name another file"))
+    })
 }
 
 impl CampaignFile {
@@ -151,7 +161,6 @@ impl CampaignFile {
             until,
             programs,
             records: RefCell::default(),
-            migrated_runs: Cell::default(),
         })
     }
 
@@ -160,8 +169,30 @@ impl CampaignFile {
     /// # Errors
     /// The file cannot be read, is not a campaign file, or belongs to another campaign.
     pub(crate) fn load(&self, model: &str) -> Result<Option<SavedCampaign>, CliError> {
-        let text = match read(&self.path, FileKind::Campaign) {
-            Ok(text) => text,
+        let Some((file, conflict)) = self.open(model)? else { return Ok(None) };
+        if let Some(ShardInfo { shard, .. }) = file.part {
+            return Err(CliError(format!(
+                "{} is shard {shard} of a campaign; resume it with --shard {shard}, or read it with --merge",
+                self.path.display()
+            )));
+        }
+        let (system, elapsed) = (file.system(), Duration::from_millis(file.elapsed_millis));
+        Ok(Some(SavedCampaign { results: file.results, elapsed, system, conflict }))
+    }
+
+    /// Like [`load`](Self::load), for a shard. Also returns why it cannot continue.
+    pub(crate) fn load_shard(
+        &self,
+        model: &str,
+    ) -> Result<Option<(ShardResults, Option<String>)>, CliError> {
+        let Some((file, conflict)) = self.open(model)? else { return Ok(None) };
+        Ok(Some((self.shard_results(file)?, conflict)))
+    }
+
+    /// Reads the file if it exists, and says why its campaign cannot continue.
+    fn open(&self, model: &str) -> Result<Option<(File, Option<String>)>, CliError> {
+        let file = match read(&self.path, FileKind::Campaign) {
+            Ok(text) => self.parse(&text)?,
             Err(FileError::Unreadable { source, .. })
                 if source.kind() == std::io::ErrorKind::NotFound =>
             {
@@ -169,46 +200,45 @@ impl CampaignFile {
             }
             Err(error) => return Err(error.into()),
         };
-        let file = self.parse(&text)?;
-        self.adopt_records(&file)?;
-        if let Some(ShardInfo { shard, .. }) = file.part {
-            return Err(CliError(format!(
-                "{} is shard {shard} of a campaign; resume it with --shard {shard}, or read it with --merge",
-                self.path.display()
-            )));
-        }
-        let system = System(file.campaign["system"].clone());
-        let changes = file.results.revision_conflict().or_else(|| {
-            let changes = system.changes_since(&System(self.campaign["system"].clone()), model)?;
-            Some(format!("{changes}; name another file to start over"))
-        });
-        let elapsed = Duration::from_millis(file.elapsed_millis);
-        Ok(Some(SavedCampaign { results: file.results, elapsed, system, changes }))
+        let changes = self.changed_programs(&file)?.or_else(|| self.changed_checks(&file, model));
+        let changes =
+            changes.map(|it| format!("{it}; undo that, or name another file to start over"));
+        let conflict = file.results.build_conflict().or(changes);
+        self.records.replace(file.programs.clone());
+        Ok(Some((file, conflict)))
     }
 
-    /// Parses the text of a shard's file.
+    /// Parses the text of a shard's file for a merge, which accepts other builds.
     ///
     /// # Errors
     /// The file is damaged, or is not a shard of this campaign.
     pub(crate) fn read_shard(&self, text: &str, model: &str) -> Result<ShardResults, CliError> {
         let file = self.parse(text)?;
-        self.adopt_records(&file)?;
-        let path = self.path.display();
-        let Some(ShardInfo { shard, digests, .. }) = file.part else {
+        if let Some(changes) = self.changed_programs(&file)? {
             return Err(CliError(format!(
-                "{path} is a whole campaign, not a shard; name another file"
+                "{} belongs to another campaign: {changes}; undo that, or name another file",
+                self.path.display()
             )));
-        };
-        let system = System(file.campaign["system"].clone());
+        }
         // A new release may change the checks of unchanged programs. The engine reports that, and
         // another revision.
         if self.programs.is_none()
             && file.results.revision == CampaignState::REVISION
-            && let Some(changes) =
-                system.changes_since(&System(self.campaign["system"].clone()), model)
+            && let Some(changes) = self.changed_checks(&file, model)
         {
             return Err(self.invalid_shard(&changes));
         }
+        self.shard_results(file)
+    }
+
+    fn shard_results(&self, file: File) -> Result<ShardResults, CliError> {
+        let system = file.system();
+        let Some(ShardInfo { shard, digests, .. }) = file.part else {
+            return Err(CliError(format!(
+                "{} is a whole campaign, not a shard; name another file",
+                self.path.display()
+            )));
+        };
         let number = |digits| u64::from_str_radix(str::from_utf8(digits).ok()?, 16).ok();
         let digests: Option<_> = digests.as_bytes().chunks(16).map(number).collect();
         let digests =
@@ -263,9 +293,9 @@ impl CampaignFile {
         })
     }
 
-    /// Keeps the file's records for the next write, unless the programs have changed since.
-    fn adopt_records(&self, file: &File) -> Result<(), CliError> {
-        let Some(programs) = self.programs else { return Ok(()) };
+    /// Describes how the user's programs have changed since `file` was written.
+    fn changed_programs(&self, file: &File) -> Result<Option<String>, CliError> {
+        let Some(programs) = self.programs else { return Ok(None) };
         if file.programs.is_empty() {
             return Err(self.invalid("it has no field `programs`"));
         }
@@ -273,21 +303,18 @@ impl CampaignFile {
             let changes =
                 programs.changes_since(record).map_err(|error| self.invalid(&error.to_string()))?;
             if !changes.is_empty() {
-                return Err(CliError(format!(
-                    "{} belongs to another campaign: {}; undo that, or name another file",
-                    self.path.display(),
-                    changes.join("; ")
-                )));
+                return Ok(Some(changes.join("; ")));
             }
         }
-        self.records.replace(file.programs.clone());
-        Ok(())
+        Ok(None)
+    }
+
+    /// Describes how the invariants and goals have changed. They may depend on more than the build.
+    fn changed_checks(&self, file: &File, model: &str) -> Option<String> {
+        file.system().changes_since(&System(self.campaign["system"].clone()), model)
     }
 
     fn save(&self, file: &File) -> Result<(), CliError> {
-        if self.migrated_runs.get() == Some(file.results.runs) {
-            return Ok(());
-        }
         let text = serde_json::to_string_pretty(file)?;
         Ok(write_whole(&self.path, &format!("{text}\n"))?)
     }
@@ -330,7 +357,7 @@ impl CampaignFile {
 
         // Parse the text again, so that errors have a line and column.
         let (is_damaged, file) = match field("version").parse::<u64>().ok() {
-            Some(VERSION) => {
+            Some(2..=VERSION) => {
                 let file: File = serde_json::from_str(text).map_err(malformed)?;
                 // Only a shard has a checksum.
                 let results = if file.part.is_some() { field("books") } else { "null" };
@@ -343,7 +370,6 @@ impl CampaignFile {
                 let is_damaged = old.is_damaged(&old.results)?;
                 let results =
                     old.results.migrate(old.campaign["splitbrain"].as_str().unwrap_or("0.1"));
-                self.migrated_runs.set(Some(results.runs));
                 let file = File {
                     format: old.format,
                     version: old.version,
@@ -379,7 +405,7 @@ impl CampaignFile {
         let mut saved = file.campaign.clone();
         // Changed invariants and goals are handled by `System::changes_since`.
         saved["system"] = self.campaign["system"].clone();
-        // Files outlive releases. The engine detects changed runs by repeating some of them.
+        // The file of another release is still reported.
         saved["splitbrain"] = self.campaign["splitbrain"].clone();
         for flag in FLAGS {
             if saved[flag].is_null() {
@@ -443,9 +469,8 @@ pub(crate) struct SavedCampaign {
     pub(crate) elapsed: Duration,
     /// What the recorded runs checked.
     pub(crate) system: System,
-    /// How the simulator or the scenario's checks have changed since then. If they have, the campaign
-    /// cannot resume.
-    pub(crate) changes: Option<String>,
+    /// Why the campaign cannot continue, for example because another build began it.
+    pub(crate) conflict: Option<String>,
 }
 
 /// The bounds, invariants and goals of a campaign's scenario.
@@ -510,8 +535,7 @@ fn millis(time: Duration) -> u64 {
     u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
 }
 
-/// Returns the settings that determine every run. To detect a changed model, the engine also
-/// repeats the first run and the failed runs on resuming.
+/// Returns the settings that determine every run.
 fn identity(
     model: &dyn AnyModel,
     request: &Request,

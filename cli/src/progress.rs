@@ -122,6 +122,7 @@ pub(crate) struct Watcher {
     /// The time of the last checkpoint, and the maximum interval between checkpoints.
     last_checkpoint: Clock,
     checkpoint_interval: Duration,
+    pub(crate) checkpoint_error: Option<CliError>,
     /// The number of states read from a checkpoint.
     resumed: usize,
     /// The number of threads for shrinking and for confirming a fix.
@@ -238,6 +239,7 @@ impl Watcher {
             campaign: None,
             last_checkpoint: Clock::now(),
             checkpoint_interval: Duration::MAX,
+            checkpoint_error: None,
             resumed: 0,
             threads: cores(),
             announces_as: None,
@@ -400,6 +402,10 @@ impl Observer for Watcher {
             DiskUse::Saved => return self.last_checkpoint = Clock::now(),
         };
         self.display.say(&message);
+    }
+
+    fn lost_checkpoint(&mut self, error: &std::io::Error) {
+        self.checkpoint_error = Some(CliError(error.to_string()));
     }
 
     fn could_reduce(&mut self) {

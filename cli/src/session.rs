@@ -119,6 +119,10 @@ pub struct Session<'a> {
     pub(crate) closed: bool,
     /// The files saved so far.
     saved: Vec<PathBuf>,
+    /// The errors of files that the user has asked for. They follow the verdict, and decide the exit code.
+    write_errors: Vec<CliError>,
+    /// The first error of any other file, which is only a warning.
+    write_warning: Option<CliError>,
 }
 
 impl<'a> Session<'a> {
@@ -155,6 +159,8 @@ impl<'a> Session<'a> {
             err,
             closed: false,
             saved: Vec::new(),
+            write_errors: Vec::new(),
+            write_warning: None,
         }
     }
 
@@ -215,8 +221,15 @@ impl<'a> Session<'a> {
                 Ok(exit::INCONCLUSIVE)
             })
         };
-        match log_to_stderr(verbose).and_then(|()| catch_panic(work)) {
-            Ok(code) => code,
+        let result = log_to_stderr(verbose).and_then(|()| catch_panic(work));
+        if let Some(CliError(warning)) = self.write_warning.take() {
+            self.eprintln(&format!("warning: {warning}"));
+        }
+        let errors = std::mem::take(&mut self.write_errors);
+        errors.iter().for_each(|CliError(error)| self.eprintln(&format!("error: {error}")));
+        match result {
+            Ok(code) if errors.is_empty() => code,
+            Ok(_) => exit::ERROR,
             Err(error) => {
                 self.print_error(&error);
                 exit::ERROR
@@ -247,9 +260,13 @@ impl<'a> Session<'a> {
         }
     }
 
-    /// Prints a value as JSON.
+    /// Prints the command's result as a JSON object, with the error of a file that is not written.
     pub fn print_json(&mut self, value: &Value) -> Result<(), CliError> {
         let mut value = value.clone();
+        if let Some(CliError(error)) = self.write_errors.first() {
+            value["error"] = error.as_str().into();
+            value["exit_code"] = exit::ERROR.into();
+        }
         add_string_copies(&mut value);
         self.print(&format!("{}\n", serde_json::to_string_pretty(&value)?))
     }
@@ -269,37 +286,57 @@ impl<'a> Session<'a> {
         let _ = writeln!(self.err, "{text}");
     }
 
+    /// Takes the result of writing a file that the user has asked for. After an error, the command
+    /// goes on to print its verdict, and then exits with 2.
+    pub(crate) fn written<T>(&mut self, result: Result<T, impl Into<CliError>>) -> Option<T> {
+        result.map_err(|error| self.write_errors.push(error.into())).ok()
+    }
+
+    /// Like [`written`](Self::written), for a file in the folder of `--save`. If the user has not
+    /// named that folder, an error is only a warning.
+    pub(crate) fn written_in<T>(
+        &mut self,
+        named_folder: &Option<PathBuf>,
+        result: Result<T, impl Into<CliError>>,
+    ) -> Option<T> {
+        match named_folder {
+            Some(_) => self.written(result),
+            None => result.map_err(|error| _ = self.write_warning.get_or_insert(error.into())).ok(),
+        }
+    }
+
     /// Saves a counterexample unless `--no-save` was given, and returns its path.
     pub(crate) fn save(
         &mut self,
         flags: &SaveFlags,
         name: &str,
         counterexample: &CounterexampleReport,
-    ) -> Result<Option<String>, CliError> {
+    ) -> Option<String> {
         if flags.no_save {
-            return Ok(None);
+            return None;
         }
-        self.save_unique(&flags.save, name, "json", file_text(counterexample)?).map(Some)
+        let text = self.written_in(&flags.save, file_text(counterexample))?;
+        self.save_unique(flags, name, text)
     }
 
     /// Saves `text` as `name`, or under the next free number if that file holds something else, and
     /// returns the path. No file is replaced: it does not record every setting that led to it.
     pub(crate) fn save_unique(
         &mut self,
-        dir: &str,
+        flags: &SaveFlags,
         name: &str,
-        extension: &str,
         text: &str,
-    ) -> Result<String, CliError> {
+    ) -> Option<String> {
         let names = (1_u64..).map(|number| match number {
-            1 => format!("{name}.{extension}"),
-            _ => format!("{name}-{number}.{extension}"),
+            1 => format!("{name}.json"),
+            _ => format!("{name}-{number}.json"),
         });
-        let paths = names.map(|name| Path::new(dir).join(name));
-        let path = write_to_first_free(paths.filter(|path| !self.saved.contains(path)), text)?;
+        let paths = names.map(|name| flags.folder().join(name));
+        let path = write_to_first_free(paths.filter(|path| !self.saved.contains(path)), text);
+        let path = self.written_in(&flags.save, path)?;
         let display = with_slashes(&path);
         self.saved.push(path);
-        Ok(display)
+        Some(display)
     }
 }
 

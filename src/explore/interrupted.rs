@@ -94,6 +94,10 @@ impl Observer for LastProgress<'_> {
     fn stored(&mut self, how: DiskUse, states: usize) {
         self.observer.stored(how, states);
     }
+
+    fn lost_checkpoint(&mut self, error: &std::io::Error) {
+        self.observer.lost_checkpoint(error);
+    }
 }
 
 /// Forwards to an observer, until `stops` is true for the number of states.
@@ -130,5 +134,9 @@ impl Observer for StopWhen<'_> {
 
     fn stored(&mut self, disk_use: DiskUse, states: usize) {
         self.observer.stored(disk_use, states);
+    }
+
+    fn lost_checkpoint(&mut self, error: &std::io::Error) {
+        self.observer.lost_checkpoint(error);
     }
 }

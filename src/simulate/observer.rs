@@ -192,6 +192,10 @@ pub trait Observer {
         let _ = (operation, states);
     }
 
+    /// Called when an exploration stops because it cannot write its checkpoint.
+    #[doc(hidden)]
+    fn lost_checkpoint(&mut self, _: &std::io::Error) {}
+
     /// Called before a [`look`](Observer::look) of a search, with its work since the last
     /// call. A unit costs about as much as a transition. The sum is the same in every run. `bytes` is
     /// the size of the search, if it has a memory limit.

@@ -8,10 +8,11 @@
 //! - `names`, `words`, `shell`: suggestions, plurals and quoting for messages; `markup`: escaping for HTML and XML.
 //! - `input`: decodes files, within limits on their size.
 //! - `errors`: what the error types share.
-//! - `function_id`: identifies a user's function across processes.
+//! - `function_id`: identifies a user's function across processes, and `checksum` the build.
 //! - `exact`: large integers in JSON; `folder`: folders that survive a power failure.
 
 pub(crate) mod changes;
+pub(crate) mod checksum;
 pub mod columns;
 pub(crate) mod errors;
 pub mod exact;

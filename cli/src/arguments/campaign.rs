@@ -36,7 +36,7 @@ pub(crate) struct CampaignFlags {
     /// Like --keep-going, but report up to N different failures instead of 5
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..))]
     pub(crate) failures: Option<u16>,
-    /// Save progress to FILE, and resume from it if it exists
+    /// Save progress to FILE, and resume from it if the same build wrote it
     #[arg(long, value_name = "FILE")]
     pub(crate) campaign: Option<PathBuf>,
     /// Split the runs into N shards, run only shard K, and save its results to the --campaign file

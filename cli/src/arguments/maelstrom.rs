@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
-use splitbrain_maelstrom::{NodeOptions, Options, STORE};
+use splitbrain_maelstrom::{NodeOptions, Options};
 
 use super::ResourceLimits;
 
@@ -19,9 +19,9 @@ pub(crate) enum MaelstromCommand {
     Test {
         #[command(flatten)]
         options: Box<Options>,
-        /// Save the history, the logs and the counterexample below DIR
-        #[arg(long, value_name = "DIR", default_value = STORE)]
-        save: PathBuf,
+        /// Save the history, the logs and the counterexample below DIR [default: store]
+        #[arg(long, value_name = "DIR")]
+        save: Option<PathBuf>,
         /// Save nothing
         #[arg(long, conflicts_with = "save")]
         no_save: bool,

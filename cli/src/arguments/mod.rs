@@ -16,7 +16,7 @@ mod recheck;
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::net::SocketAddr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::{Args, Parser, Subcommand, ValueEnum};
@@ -154,12 +154,18 @@ pub(crate) struct Show {
 /// The flags for saving counterexamples.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct SaveFlags {
-    /// Save counterexamples in DIR
-    #[arg(long, value_name = "DIR", default_value = "found")]
-    pub(crate) save: String,
+    /// Save counterexamples in DIR [default: found]
+    #[arg(long, value_name = "DIR")]
+    pub(crate) save: Option<PathBuf>,
     /// Do not save counterexamples
     #[arg(long, conflicts_with = "save")]
     pub(crate) no_save: bool,
+}
+
+impl SaveFlags {
+    pub(crate) fn folder(&self) -> &Path {
+        self.save.as_deref().unwrap_or(Path::new("found"))
+    }
 }
 
 /// The limits on time and memory.

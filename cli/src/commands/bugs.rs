@@ -73,7 +73,8 @@ fn find(
     let limits = Limits { only: only.clone(), threads, ..Limits::default() };
     let explored = model.explore(&request(bug.explored.0), &limits, &mut watcher)?;
     if let Some(reason) = model.why_only_explored(bug.name) {
-        return only_explored(model, bug, bugs, &explored, reason);
+        session.written(save(bugs, model, bug, shortest(&explored, bug)));
+        return Ok(Row { only_explored: Some(reason), ..row(model, bug, &explored) });
     }
     let clock = Stopwatch::start();
     let campaign = Campaign { threads, only, ..Campaign::new(bugs.runs, bugs.seed) };
@@ -103,7 +104,7 @@ fn find(
     drop(watcher);
     let by_exploration = shortest(&explored, bug);
     let by_simulation = shrunk.as_ref().and_then(|report| shrunk_counterexample(report, bug));
-    save(bugs, model, bug, by_exploration.or(by_simulation))?;
+    session.written(save(bugs, model, bug, by_exploration.or(by_simulation)));
     Ok(Row {
         simulated_in: format_scenario(model, bug.simulated),
         simulated: simulated(&found, shrunk.as_ref(), bug, seconds),
@@ -126,18 +127,6 @@ fn save(
         )?;
     }
     Ok(())
-}
-
-/// Returns the row of a bug that simulation does not find in reasonable time.
-fn only_explored(
-    model: &dyn AnyModel,
-    bug: &'static BugInfo,
-    bugs: &Bugs,
-    explored: &ExploreReport,
-    reason: &'static str,
-) -> Result<Row, CliError> {
-    save(bugs, model, bug, shortest(explored, bug))?;
-    Ok(Row { only_explored: Some(reason), ..row(model, bug, explored) })
 }
 
 /// Returns a row with only the exploration columns filled in.

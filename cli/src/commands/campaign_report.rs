@@ -74,7 +74,7 @@ pub(super) fn save_and_format(
     let announced_plan = watcher.announced_plan.take();
     drop(watcher);
 
-    let (saved, mut save_error) = save_failures(session, &asked, &report, save_flags);
+    let saved = save_failures(session, &asked, &report, save_flags);
     // A counterexample replaces it, and an unconfirmed failure does not need it.
     if let Some(file) = announced_plan
         && saved.iter().all(Option::is_some)
@@ -97,14 +97,12 @@ pub(super) fn save_and_format(
     };
 
     let mut page = result.to_page(session);
-    if let Some(path) = flags.and_then(|flags| flags.long.report.as_ref())
-        && let Err(error) = result.write_html(session, path, &mut page)
-    {
-        save_error.get_or_insert(error);
+    if let Some(path) = flags.and_then(|flags| flags.long.report.as_ref()) {
+        session.written(result.write_html(session, path, &mut page));
     }
 
     let code = verdict_code(&result.report.verdict, request.bug.as_deref());
-    let mut output = CheckOutput { page, value: result.to_json(code)?, code, save_error };
+    let mut output = CheckOutput { page, value: result.to_json(code)?, code };
     save_undecided(
         session,
         (model, request),
@@ -115,15 +113,15 @@ pub(super) fn save_and_format(
     Ok(output)
 }
 
-/// Saves the counterexample of each failure. Returns their paths, and the first error.
+/// Saves the counterexample of each failure. Returns their paths.
 fn save_failures(
     session: &mut Session<'_>,
     CampaignRequest { model, request, .. }: &CampaignRequest<'_>,
     report: &SimulateReport,
     flags: &SaveFlags,
-) -> (Vec<Option<String>>, Option<CliError>) {
+) -> Vec<Option<String>> {
     let label = request.bug.as_deref().unwrap_or(&request.scenario);
-    let (mut saved, mut first_error) = (Vec::new(), None);
+    let mut saved = Vec::new();
     for (index, failure) in failures(report).enumerate() {
         let Some(found) = &failure.counterexample else {
             saved.push(None);
@@ -133,20 +131,15 @@ fn save_failures(
         // Use a name that differs from exploration's, whose counterexample is often shorter.
         let name = format!("{}-simulated", file_name(model.name(), label, &found.invariant));
         let name = if index == 0 { name } else { format!("{name}-{}", index + 1) };
-        let path = session.save(flags, &name, found).unwrap_or_else(|error| {
-            first_error.get_or_insert(error);
-            None
-        });
+        let path = session.save(flags, &name, found);
 
         // `--retry` reads the fault plan of programs from beside the counterexample.
-        if let (Some(plan), Some(path)) = (&failure.toml, &path)
-            && let Err(error) = write_whole(&plan_path(path), plan)
-        {
-            first_error.get_or_insert(error.into());
+        if let (Some(plan), Some(path)) = (&failure.toml, &path) {
+            session.written_in(&flags.save, write_whole(&plan_path(path), plan));
         }
         saved.push(path);
     }
-    (saved, first_error)
+    saved
 }
 
 impl CampaignResult<'_> {

@@ -89,7 +89,7 @@ fn check_model(
         if flags.bug.is_none() {
             let warnings = check.warnings(&mut watcher);
             violation = warnings.violation(&watcher);
-            totals.warnings.add(model, &selection, warnings, &flags.saving);
+            totals.warnings.add(session, model, &selection, warnings, &flags.saving);
         }
 
         let mut summary = Summary::of(&report).filter(|_| is_brief);

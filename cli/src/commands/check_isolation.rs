@@ -60,5 +60,5 @@ pub(super) fn check_isolation(
     let (value, code) =
         IsolationReport { name, history, findings, stop_reason: reason, note: notes.join("; ") }
             .report(&mut page);
-    CheckOutput { page, value, code, save_error: None }.print(session)
+    CheckOutput { page, value, code }.print(session)
 }

@@ -44,10 +44,9 @@ pub(super) fn check_log(
     let saved = (!flags.saving.no_save && report.steps > 0 && !report.run.is_empty()).then(|| {
         let name =
             super::file_name(model.name(), scenario, if conforms { "followed" } else { "stopped" });
-        session.save_unique(&flags.saving.save, &name, "json", &report.run)
+        session.save_unique(&flags.saving, &name, &report.run)
     });
-    let (saved, save_error) =
-        saved.transpose().map_or_else(|reason| (None, Some(reason)), |path| (path, None));
+    let saved = saved.flatten();
     let mut page = Page::new(session.colour);
     let (tone, sign) = match report.verdict {
         Verdict::Holds { .. } => (Tone::Good, "✓"),
@@ -76,7 +75,7 @@ pub(super) fn check_log(
     }
     let code = report.verdict.exit_code();
     value["exit_code"] = json!(code);
-    CheckOutput { page, value, code, save_error }.print(session)
+    CheckOutput { page, value, code }.print(session)
 }
 
 fn read_log(flags: &CheckLog) -> Result<Log, CliError> {

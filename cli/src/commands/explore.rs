@@ -131,6 +131,7 @@ fn search(
         report = prefer_promised(model, request, options, bug, report, &mut watcher);
     }
 
+    session.written(watcher.checkpoint_error.take().map_or(Ok(()), Err));
     let (has_resumed, remedy) = (watcher.has_resumed(), watcher.remedy());
     drop(watcher);
     if has_resumed && report.verdict.holds() {
@@ -163,7 +164,7 @@ fn format_for_follower(
     let mut value = serde_json::to_value(&report.verdict)?;
     value["process"] = json!(process);
     value["exit_code"] = json!(code);
-    Ok(CheckOutput { page, value, code, save_error: None })
+    Ok(CheckOutput { page, value, code })
 }
 
 /// Adds the rows that only `explore` has, because they are about its flags.
@@ -288,19 +289,14 @@ pub(super) fn save_and_format(
     value["exit_code"] = json!(code);
     let label = request.bug.as_deref().unwrap_or(&request.scenario);
     let mut saved = Vec::new();
-    let mut save_error = None;
     for (index, counterexample) in report.counterexamples.iter().enumerate() {
         let name = file_name(model.name(), label, &counterexample.invariant);
-        let path = session.save(save_flags, &name, counterexample);
-        saved.push(path.unwrap_or_else(|cause| {
-            save_error = Some(cause);
-            None
-        }));
+        saved.push(session.save(save_flags, &name, counterexample));
         value["counterexamples"][index]["saved"] = json!(saved[index]);
     }
     let mut page = Page::new(session.colour);
     print::explore::print(&mut page, report, &saved, &session.style(model));
-    let mut output = CheckOutput { page, value, code, save_error };
+    let mut output = CheckOutput { page, value, code };
     let undecided = &report.facts().undecided_runs;
     save_undecided(session, (model, request), undecided, save_flags, &mut output);
     Ok(output)

@@ -65,10 +65,9 @@ pub(super) fn gen_tests(
         page.headline(Tone::Unsure, &format!("? {}: no tests were written", model.name()));
         page.row("why", reason);
         let value = json!({ "stopped": reason, "tests": 0 });
-        return CheckOutput { page, value, code: exit::INCONCLUSIVE, save_error: None }
-            .print(session);
+        return CheckOutput { page, value, code: exit::INCONCLUSIVE }.print(session);
     }
-    generated.suite.save(&flags.out)?;
+    let is_saved = session.written(generated.suite.save(&flags.out)).is_some();
     names.retain(|name| generated.scenarios.iter().all(|rows| rows.name != *name));
 
     let tests = generated.suite.tests.len() as u64;
@@ -96,7 +95,7 @@ pub(super) fn gen_tests(
         .map(|search| (search.name.clone(), describe_search(search)))
         .collect();
     page.table("scenarios searched", &rows);
-    if let Some(test) = generated.suite.tests.first() {
+    if let Some(test) = generated.suite.tests.first().filter(|_| is_saved) {
         let run = flags.out.join("runs").join(format!("{}.json", test.name));
         page.gap();
         page.unwrapped_row("written", &flags.out.join("tests").display().to_string());
@@ -112,7 +111,7 @@ pub(super) fn gen_tests(
     {
         value[field] = content;
     }
-    CheckOutput { page, value, code, save_error: None }.print(session)
+    CheckOutput { page, value, code }.print(session)
 }
 
 fn print_counts(page: &mut Page, generated: &GeneratedTests, omitted: &[&str]) {

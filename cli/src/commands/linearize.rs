@@ -47,7 +47,7 @@ pub(super) fn linearize(session: &mut Session<'_>, flags: &Linearize) -> Result<
     };
     let mut page = Page::new(session.colour);
     let (value, code) = report(&mut page, &name, &result, &reason);
-    CheckOutput { page, value, code, save_error: None }.print(session)
+    CheckOutput { page, value, code }.print(session)
 }
 
 /// The number of calls of [`Limits::allow`] after which it measures the memory. The watcher does so
@@ -134,7 +134,7 @@ pub(super) fn report_incomplete_read(
     page.row("why", &reason);
     value["history"] = name.into();
     value["why"] = reason.into();
-    CheckOutput { page, value, code: verdict.exit_code(), save_error: None }.print(session)
+    CheckOutput { page, value, code: verdict.exit_code() }.print(session)
 }
 
 /// Parses the value of `--initial`.

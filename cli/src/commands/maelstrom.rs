@@ -1,6 +1,6 @@
 //! `maelstrom`: runs Maelstrom's workloads, and opens their counterexamples.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -46,12 +46,12 @@ pub(super) fn maelstrom(session: &mut Session<'_>, flags: &Maelstrom) -> Result<
     }
 }
 
-/// Prints a report, and saves it if there is a `store`.
+/// Prints a report, and saves it if there is a `store`, which is the value of `--save`.
 fn print(
     session: &mut Session<'_>,
     report: &Report,
     node: &NodeOptions,
-    store: Option<&Path>,
+    store: Option<&Option<PathBuf>>,
 ) -> Result<u8, CliError> {
     if !report.log.is_empty() {
         session.eprintln(report.log.trim_end());
@@ -61,8 +61,10 @@ fn print(
     let code = report.result.exit_code();
     let mut value = serde_json::to_value(report)?;
     value["exit_code"] = json!(code);
-    let saved = store.map(|store| report.save(store)).transpose();
-    if let Ok(Some(folder)) = &saved {
+    if let Some(store) = store
+        && let Some(folder) =
+            session.written_in(store, report.save(store.as_deref().unwrap_or(Path::new(STORE))))
+    {
         value["saved"] = json!(folder.to_string_lossy());
         page.unwrapped_row("saved", &folder.to_string_lossy());
         let file = shell::path(&folder.join(COUNTEREXAMPLE).to_string_lossy());
@@ -79,7 +81,7 @@ fn print(
             );
         }
     }
-    CheckOutput { page, value, code, save_error: saved.err().map(CliError::from) }.print(session)
+    CheckOutput { page, value, code }.print(session)
 }
 
 /// An observer that also shows progress during a run, whenever its interrupt is evaluated.

@@ -90,9 +90,6 @@ struct CheckOutput {
     page: Page,
     value: Value,
     code: u8,
-    /// A write error, which is printed as a warning after the report and does not affect the exit
-    /// code.
-    save_error: Option<CliError>,
 }
 
 impl CheckOutput {
@@ -102,9 +99,6 @@ impl CheckOutput {
             session.print_json(&self.value)?
         } else {
             session.print(&self.page.finish())?
-        }
-        if let Some(error) = self.save_error {
-            session.eprintln(&format!("warning: {}", error.0));
         }
         Ok(self.code)
     }

@@ -36,9 +36,7 @@ pub(super) fn reach(
     let format = reach.format.unwrap_or(if is_exported { Format::Text } else { Format::Compact });
     let output = render(model, format, &file, &title, session.width())?;
     let out = reach.out.as_deref().filter(|path| !is_stdio(path));
-    if let Some(path) = out {
-        write_whole(path, &output)?;
-    }
+    let out = out.filter(|path| session.written(write_whole(path, &output)).is_some());
     let description = goal_description(model, &request, &reach.goal)?;
     if session.json {
         let written = out.map(|path| path.display().to_string());

@@ -9,7 +9,6 @@ use serde_json::json;
 use splitbrain::catalog::{AnyModel, Error, Request};
 use splitbrain::engine::{Observer, Progress};
 use splitbrain::internal::input::FileKind;
-use splitbrain::internal::read;
 use splitbrain::simulate::{Campaign, CampaignState, RunId, Sampler};
 use splitbrain::{Evidence, Omission, Violation};
 
@@ -72,8 +71,8 @@ pub(super) fn run(
     let mut part = shard.part_of(campaign);
     let mut digests = Vec::new();
     let mut prior_elapsed = Duration::ZERO;
-    if path.exists() {
-        let saved = campaign_file.read_shard(&read(path, FileKind::Campaign)?, model.name())?;
+    let mut conflict = None;
+    if let Some((saved, why)) = campaign_file.load_shard(model.name())? {
         if saved.shard != shard {
             let reason = format!("{file_name} is shard {}, not {shard}", saved.shard);
             return Err(CliError(format!("{reason}; give each shard a file of its own")));
@@ -81,6 +80,7 @@ pub(super) fn run(
         part.from = Some(Box::new(saved.results));
         digests = saved.digests;
         prior_elapsed = saved.elapsed;
+        conflict = why;
     }
     let title = format!("{} {}, shard {shard}", model.name(), request.scenario);
     let mut watcher = Watcher::new(&title, &simulate.resources, session.progress)?;
@@ -94,8 +94,7 @@ pub(super) fn run(
     };
     let mut writer =
         Writer { watcher, write: &write, clock: &clock, due: 0.0, write_result: Ok(()) };
-    // The shard of another revision is only shown.
-    let conflict = part.from.as_ref().and_then(|saved| saved.revision_conflict());
+    // The shard of another build is only shown.
     let result = match (&part.from, &conflict) {
         (Some(saved), Some(why)) => Ok((CampaignState::clone(saved), Some(why.clone()))),
         _ => model.run_shard_with(
@@ -107,7 +106,7 @@ pub(super) fn run(
         ),
     };
     drop(writer.watcher);
-    writer.write_result?;
+    let saved = session.written(writer.write_result).map(|()| file_name.to_string());
     let (mut results, stopped) = result.map_err(|error| match part.from {
         Some(_) => with_file_name(&file_name.to_string(), error),
         None => error.into(),
@@ -181,16 +180,18 @@ pub(super) fn run(
         page.row("stopped", &format!("{reason}{advice}"));
     }
     page.row("why", &unchecked.join("; "));
-    page.unwrapped_row("saved", &format!("{file_name}, for --merge"));
+    if let Some(saved) = &saved {
+        page.unwrapped_row("saved", &format!("{saved}, for --merge"));
+    }
     let mut failure = results.kept.into_iter().next();
     failure.iter_mut().for_each(|kept| (kept.plan, kept.counterexample) = (None, None));
     let value = json!({
         "shard": shard, "first_run": part.first, "asked": part.runs, "runs": results.runs,
         "failures": results.failures, "failure": failure, "stopped": stopped,
-        "unchecked": unchecked, "saved": file_name.to_string(), "exit_code": code, "paced": paced,
+        "unchecked": unchecked, "saved": saved, "exit_code": code, "paced": paced,
         "tail": tail,
     });
-    CheckOutput { page, value, code, save_error: None }.print(session)
+    CheckOutput { page, value, code }.print(session)
 }
 
 /// Describes the runs of a shard that were not checked to their end.

@@ -20,10 +20,7 @@ pub(super) fn save_and_format(
     save_flags: &SaveFlags,
 ) -> Result<CheckOutput, CliError> {
     let name = file_name(model.name(), &request.scenario, &found.invariant);
-    let (saved, save_error) = match session.save(save_flags, &name, found) {
-        Ok(path) => (path, None),
-        Err(cause) => (None, Some(cause)),
-    };
+    let saved = session.save(save_flags, &name, found);
     let violation = Some(Violation::new(&found.invariant, found.reason.clone()));
     let verdict = Evidence { violation, ..Evidence::default() }.verdict();
 
@@ -46,5 +43,5 @@ pub(super) fn save_and_format(
     if !warnings.is_empty() {
         value["warnings"] = json!(warnings);
     }
-    Ok(CheckOutput { page, value, code: exit::VIOLATED, save_error })
+    Ok(CheckOutput { page, value, code: exit::VIOLATED })
 }

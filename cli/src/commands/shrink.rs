@@ -49,20 +49,22 @@ pub(super) fn shrink(session: &mut Session<'_>, shrink: &Shrink) -> Result<u8, C
         evidence.omitted.push(Omission::Stopped(reason));
     }
     let code = evidence.verdict().exit_code();
-    if let Some(path) = &path {
-        write_whole(path, file_text(&report.counterexample)?)?;
-    } else if !session.json {
+    if path.is_none() && !session.json {
         // With `--out -`, standard output must contain only the file.
         session.print(file_text(&report.counterexample)?)?;
         return Ok(code);
     }
-    let path = path.map(|path| path.display().to_string());
+    let write = |path: PathBuf| {
+        write_whole(&path, file_text(&report.counterexample)?)?;
+        Ok::<_, CliError>(path.display().to_string())
+    };
+    let path = path.and_then(|path| session.written(write(path)));
     let mut page = Page::new(session.colour);
     print::shrink::print(&mut page, &report, path.as_deref(), &session.style(model));
     let mut value = serde_json::to_value(&report)?;
     value["saved"] = json!(path);
     value["exit_code"] = json!(code);
-    CheckOutput { page, value, code, save_error: None }.print(session)
+    CheckOutput { page, value, code }.print(session)
 }
 
 /// `one.json` becomes `one.shrunk.json`.

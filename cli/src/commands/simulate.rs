@@ -12,10 +12,10 @@ use splitbrain::simulate::{Campaign, Plans, Preset, RunId, Sampler};
 
 use super::campaign_report::{CampaignReport, CampaignRequest, save_and_format};
 use super::check::warnings::WarningList;
-use super::{CheckOutput, file_name, shards, short_check, warnings};
+use super::{file_name, shards, short_check, warnings};
 use crate::announced::AnnouncedPlan;
 use crate::arguments::{CampaignFlags, Invocation, Simulate, SimulationFlags};
-use crate::campaign_file::{CampaignFile, SavedCampaign};
+use crate::campaign_file::{self, CampaignFile, SavedCampaign};
 use crate::files::read_input;
 use crate::programs::Programs;
 use crate::progress::Watcher;
@@ -79,6 +79,7 @@ pub(super) fn simulate_scenario(
         return print_plan(session, model, &request, &plans, simulate);
     }
 
+    let _lock = simulate.long.campaign.as_deref().map(campaign_file::lock).transpose()?;
     let mut campaign = simulate.long.apply_to(Campaign {
         plans,
         first: simulate.long.sampler().run_number(simulate.first_run),
@@ -100,8 +101,7 @@ pub(super) fn simulate_scenario(
     let effort = (!simulate.no_shrink).then(|| Effort { tries, ..Effort::default() });
     warn_of_omitted_fault(session, model, &request, &campaign);
     let (flags, save_flags) = (&simulate.long, &simulate.saving);
-    let has_saved_runs =
-        campaign.from.is_some() || flags.campaign.as_ref().is_some_and(|path| path.exists());
+    let is_merged = campaign.from.is_some();
 
     let title = format!("{} {}", model.name(), scenario_label(session, &request));
     let mut watcher = Watcher::new(&title, &simulate.resources, session.progress)?;
@@ -109,16 +109,16 @@ pub(super) fn simulate_scenario(
     watcher.announces_as = Some(title);
     watcher.announced_plan = session.programs.filter(|_| !save_flags.no_save).map(|programs| {
         let name = file_name(model.name(), &request.scenario, "announced");
-        AnnouncedPlan::new(save_flags.save.as_ref(), name, programs.command(session.program))
+        AnnouncedPlan::new(save_flags.folder(), name, programs.command(session.program))
     });
 
-    let (mut result, file_error) =
+    let mut result =
         run_campaign(session, model, &request, &mut campaign, effort, flags, &mut watcher)?;
     if let Some(system) = merged {
         result.0 = system.apply_to(result.0);
     }
 
-    let is_assumed = has_saved_runs && result.0.verdict.holds() && session.programs.is_none();
+    let is_assumed = is_merged && result.0.verdict.holds() && session.programs.is_none();
     let mut short = WarningList::default();
     if result.0.verdict.holds() {
         // A campaign with a budget of time has no number of runs.
@@ -132,7 +132,7 @@ pub(super) fn simulate_scenario(
             )?
             .print(session);
         }
-        short.add(model, &request, found, save_flags);
+        short.add(session, model, &request, found, save_flags);
     }
 
     let warnings = short.sentences();
@@ -147,8 +147,7 @@ pub(super) fn simulate_scenario(
     if is_assumed {
         session.eprintln("note: the saved runs are assumed to be of the same code");
     }
-    CheckOutput { save_error: file_error.or(output.save_error).or(short.save_error), ..output }
-        .print(session)
+    output.print(session)
 }
 
 /// Warns before a simulation that cannot pass. Its runs may still find a violation.
@@ -243,14 +242,14 @@ fn print_plan(
 /// Runs a campaign. With `--campaign`, it resumes from that file, whose results it puts in
 /// `campaign`, and saves its progress there.
 fn run_campaign(
-    session: &Session<'_>,
+    session: &mut Session<'_>,
     model: &dyn AnyModel,
     request: &Request,
     campaign: &mut Campaign,
     effort: Option<Effort>,
     flags: &CampaignFlags,
     watcher: &mut Watcher,
-) -> Result<(CampaignReport, Option<CliError>), CliError> {
+) -> Result<CampaignReport, CliError> {
     let sampler = flags.sampler();
     let Some(path) = &flags.campaign else {
         watcher.run_for(flags.for_time, Duration::ZERO);
@@ -261,7 +260,7 @@ fn run_campaign(
             }
             report => report,
         };
-        return Ok((report?, None));
+        return Ok(report?);
     };
     let campaign_file = CampaignFile::new(
         path,
@@ -273,32 +272,31 @@ fn run_campaign(
         flags.for_time,
     )?;
     let saved = campaign_file.load(model.name())?;
-    let Some(SavedCampaign { results, elapsed, system, changes }) = saved else {
+    watcher.run_for(flags.for_time, saved.as_ref().map_or(Duration::ZERO, |saved| saved.elapsed));
+    let mut simulate = |campaign: &Campaign, campaign_file| {
         watcher.save_to(campaign_file);
-        watcher.run_for(flags.for_time, Duration::ZERO);
-        let report = model.simulate_with(request, campaign, sampler, effort, watcher)?;
-        return Ok((report, watcher.take_campaign_file().and_then(|(_, error)| error)));
+        let report = model.simulate_with(request, campaign, sampler, effort, watcher);
+        let (campaign_file, error) = watcher.take_campaign_file().expect("it keeps them");
+        session.written(error.map_or(Ok(()), Err));
+        (campaign_file, report)
+    };
+    let Some(SavedCampaign { results, system, conflict, .. }) = saved else {
+        return Ok(simulate(campaign, campaign_file).1?);
     };
     campaign.from = Some(Box::new(results));
-    watcher.run_for(flags.for_time, elapsed);
-    let (campaign_file, reason) = match changes {
-        Some(changes) => (campaign_file, changes),
-        None => {
-            watcher.save_to(campaign_file);
-            let report = model.simulate_with(request, campaign, sampler, effort, watcher);
-            let (campaign_file, error) = watcher.take_campaign_file().expect("it keeps them");
-            match report {
-                Err(Error::Scenario(reason)) => (campaign_file, reason),
-                report => return Ok((report?, error)),
-            }
-        }
+    let (campaign_file, reason) = match conflict {
+        Some(conflict) => (campaign_file, conflict),
+        None => match simulate(campaign, campaign_file) {
+            (campaign_file, Err(Error::Scenario(reason))) => (campaign_file, reason),
+            (_, report) => return Ok(report?),
+        },
     };
     // The campaign cannot resume, but its results so far can still be reported.
     match model.report_saved(request, campaign, &reason, effort, watcher) {
         Err(Error::Scenario(reason)) => Err(campaign_file.invalid(&reason)),
         report => {
             let (report, paced, facts) = report?;
-            Ok(((system.apply_to(report), paced, facts), None))
+            Ok((system.apply_to(report), paced, facts))
         }
     }
 }

@@ -24,10 +24,7 @@ pub(super) fn save_undecided(
             && !flags.no_save
         {
             let name = format!("{}-undecided", file_name(model.name(), label, run.invariant));
-            match session.save_unique(&flags.save, &name, "json", text) {
-                Ok(path) => saved = Some(path),
-                Err(error) => _ = output.save_error.get_or_insert(error),
-            }
+            saved = session.save_unique(flags, &name, text);
         }
 
         if let Some(path) = &saved {

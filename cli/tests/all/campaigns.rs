@@ -4,15 +4,13 @@
 use std::path::Path;
 
 use serde_json::Value;
+use splitbrain::internal::FileLock;
 use splitbrain::simulate::CampaignState;
-use test_support::files::read_text;
+use test_support::deadline::TimedChild;
+use test_support::files::{file_names, read_text};
 use test_support::golden::{golden, line_with, pin, pin_case, pin_lines};
 
-use super::{CommandOutput, as_uninterrupted, parse_json, toy_in};
-
-fn run(dir: &Path, arguments: &str) -> CommandOutput {
-    as_uninterrupted(toy_in(dir, arguments))
-}
+use super::{binary, parse_json, toy_in as run};
 
 fn run_json(dir: &Path, arguments: &str) -> Value {
     let (_, out, err) = run(dir, &format!("{arguments} --json"));
@@ -169,8 +167,8 @@ fn foreign_and_damaged_campaign_files_are_rejected() {
         valid[..valid.find("\"books\"").expect("the results")].to_string(),
         "{}".to_string(),
         edited("splitbrain-campaign", "diary"),
-        edited("\"version\": 2", "\"news\": 1, \"version\": 3"),
-        edited("\"version\": 2", "\"version\": 0"),
+        edited("\"version\": 3", "\"news\": 1, \"version\": 4"),
+        edited("\"version\": 3", "\"version\": 0"),
         edited("\"runs\": 50", "\"runs\": \"many\""),
         edited("\"release\":", "\"failures\": 9, \"release\":"),
         edited("\"digest\": \"", "\"digest\": \"no"),
@@ -278,7 +276,7 @@ fn campaign_files_of_the_first_release_still_open() {
         std::fs::write(folder.path().join(name), &campaign_file).expect("a copy");
         let path = folder.path().join(name);
         let arguments = format!("{command} {} --details --no-save --no-progress", path.display());
-        let (exit_code, out, err) = as_uninterrupted(super::splitbrain(&arguments));
+        let (exit_code, out, err) = super::splitbrain(&arguments);
         assert_eq!((exit_code, err.as_str()), (code, ""), "{command_line}: {out}");
         assert_eq!(read_text(&path), campaign_file, "{command_line}: the file is unchanged");
         let campaign_file = parse_json(&campaign_file);
@@ -289,17 +287,84 @@ fn campaign_files_of_the_first_release_still_open() {
 }
 
 #[test]
-fn a_resumed_or_merged_campaign_says_what_it_assumes() {
+fn only_a_merged_campaign_assumes_that_its_runs_are_of_the_same_code() {
     let folder = dir();
-    let notes = |flags: &str| {
-        let (_, _, err) = toy_in(folder.path(), &format!("simulate toy --runs 20 {flags}"));
-        err
+    let notes = |flags: &str| run(folder.path(), &format!("simulate toy --runs 20 {flags}")).2;
+    for flags in ["--campaign DIR/all.json", "--shard 1/1 --campaign DIR/1.json"] {
+        assert_eq!([notes(flags), notes(flags)], ["", ""], "{flags}");
+    }
+    golden("cli/tests/goldens/merged-note.txt", &notes("--merge DIR/1.json"));
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn another_build_reports_a_campaign_and_leaves_it_intact_but_merges_its_shards() {
+    let folder = dir();
+    let simulate = |program: &str, flags: &str| {
+        let script = format!("{program} simulate lock --json --runs {flags}");
+        let (code, out, err) = super::run_script(folder.path(), &script);
+        (code, serde_json::from_str(&out).unwrap_or_else(|_| panic!("{flags}: {out}{err}")))
     };
-    assert_eq!(notes("--campaign DIR/all.json"), "");
-    let resumed = notes("--campaign DIR/all.json");
-    golden("cli/tests/goldens/resumed-note.txt", &resumed);
-    assert!(!notes("--shard 1/1 --campaign DIR/1.json").contains(&resumed));
-    assert!(notes("--merge DIR/1.json").contains(&resumed));
+    let (own, other) = ("\"$0\"", "./other");
+    let shard = "4 --shard 1/1 --campaign 1.json";
+    assert_eq!([simulate(own, "4 --campaign all.json").0, simulate(own, shard).0], [0, 0]);
+    let saved = || ["all.json", "1.json"].map(|name| read_text(folder.path().join(name)));
+    let before = saved();
+
+    super::run_script(folder.path(), "cp \"$0\" other && echo rebuilt >> other");
+    for (flags, why) in
+        [("4 --campaign all.json", "why"), ("8 --campaign all.json", "why"), (shard, "stopped")]
+    {
+        let (code, report): (u8, Value) = simulate(other, flags);
+        assert_eq!((code, &report["runs"]), (3, &4.into()), "{flags}");
+        assert!(report[why].to_string().contains("another build"), "{report}");
+    }
+    assert_eq!(saved(), before);
+    assert_eq!(simulate(other, "4 --merge 1.json"), simulate(own, "4"));
+    assert_eq!(simulate(own, "8 --campaign all.json"), simulate(own, "8"));
+}
+
+#[test]
+fn a_passed_campaign_of_format_2_is_reported_and_left_intact() {
+    let folder = dir();
+    let path = folder.path().join("campaign.json");
+    let saved = include_str!("../../../tests/saved/campaigns/passed-52fe7909.json");
+    // Without this, its revision would be the reason.
+    let mut file = parse_json(saved);
+    file["books"]["revision"] = CampaignState::REVISION.into();
+    std::fs::write(&path, file.to_string()).expect("a copy");
+    let command = "simulate two_phase_commit --runs 20 --json --campaign";
+    let (code, out, _) = super::splitbrain(&format!("{command} {}", path.display()));
+    assert_eq!((code, &parse_json(&out)["runs"]), (3, &12.into()));
+    assert!(out.contains("another build"), "{out}");
+    assert_eq!(read_text(&path), file.to_string());
+}
+
+#[test]
+fn a_file_in_use_is_refused_to_a_campaign_and_to_a_shard() {
+    let folder = dir();
+    let lock = FileLock::try_new(&folder.path().join("c.json")).expect("a folder");
+    for flags in ["", "--shard 1/2"] {
+        let (code, out, err) =
+            run(folder.path(), &format!("simulate toy --runs 4 --campaign DIR/c.json {flags}"));
+        assert_eq!((code, out.as_str()), (2, ""));
+        pin(&err);
+    }
+    drop(lock);
+    assert_eq!(run(folder.path(), "simulate toy --runs 4 --campaign DIR/c.json").0, 0);
+    assert_eq!(file_names(&folder), ["c.json"]);
+}
+
+#[test]
+fn of_two_campaigns_that_start_together_on_one_file_one_is_refused() {
+    let folder = dir();
+    let start = |seed: u64| {
+        let command = format!("simulate lock --runs 20 --seed {seed} --campaign c.json");
+        binary(&command).current_dir(&folder).spawn().expect("it runs")
+    };
+    let codes = [1, 2].map(start).map(|mut child| child.wait_in_time().expect("it ends").code());
+    let seed = &parse_json(&read_text(folder.path().join("c.json")))["campaign"]["seed"];
+    assert_eq!(codes, if *seed == 1 { [0, 2] } else { [2, 0] }.map(Some));
 }
 
 #[test]

@@ -7,9 +7,9 @@ use test_support::deadline::TimedCommand;
 use test_support::disk_errors::{EACCES, EBUSY, ENOSPC, Errors, FAILURES, FailingDisk};
 use test_support::effort;
 use test_support::files::{contents, read_text};
-use test_support::golden::{line_with, pin_masked};
+use test_support::golden::{line_with, pin, pin_masked};
 
-use super::{CommandOutput, decode, pin_resumed};
+use super::{CommandOutput, decode, parse_json, pin_resumed};
 
 const FILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../counterexamples/raft-forgot-vote.json");
 
@@ -34,7 +34,9 @@ fn assert_files_survive(writers: &[(&str, &str)]) {
         let before = contents(dir.path());
         assert!(!before.is_empty(), "{first} writes nothing");
         for errors in FAILURES {
-            let (_, out, err) = run(&disk, errors, dir.path(), second);
+            let (code, out, err) = run(&disk, errors, dir.path(), second);
+            // Nobody has asked for the counterexample in `found`.
+            assert_eq!(code, if second.starts_with("explore") { 1 } else { 2 }, "{second}");
             assert!(contents(dir.path()) == before, "{second}, {errors:?}: files changed");
             assert!(err.contains("(os error "), "{second}, {errors:?}: {out}{err}");
         }
@@ -75,9 +77,47 @@ fn generated_tests_survive_every_error() {
     let before = contents(dir.path());
     assert!(!before.is_empty());
     for errors in FAILURES {
-        let (code, _, err) = run(&disk, errors, dir.path(), command);
+        let (code, _, err) = run(&disk, errors, dir.path(), &command.replace("20", "2"));
         assert!(code == 2 && contents(dir.path()) == before, "{errors:?}: {err}");
     }
+}
+
+#[test]
+fn a_command_prints_its_verdict_before_it_fails_for_its_file() {
+    let disk = FailingDisk::compile();
+    for (command, flag, verdict) in [
+        ("simulate lock --runs 2", "--report out", "holds"),
+        ("simulate lock --runs 1", "--campaign out", "simulate"),
+        ("simulate lock --runs 1 --shard 1/1", "--campaign out", "shard"),
+        ("explore lock --bug no-fencing", "--save out", "violated"),
+        ("explore raft --states 200", "--checkpoint out", "inconclusive"),
+        ("shrink FILE --states 1 --tries 1", "--out out", "steps"),
+        ("reach raft leader-elected", "--out out", "leader-elected"),
+        ("bugs clocks --runs 1", "--save out", "clocks"),
+        ("gen-tests raft_textbook --states 20", "--out out", "tests"),
+    ] {
+        let dir = tempfile::tempdir().expect("a folder");
+        let command = format!("{command} {flag}");
+        if flag.starts_with("--checkpoint") {
+            run(&disk, &[], dir.path(), &command.replace("200", "50"));
+        }
+        let full: Errors = &[("FAIL_WRITE", ENOSPC)];
+        let (code, out, err) = run(&disk, full, dir.path(), &command);
+        assert!(code == 2 && !out.is_empty() && err.contains("error: "), "{command}: {out}{err}");
+
+        let (code, out, _) = run(&disk, full, dir.path(), &format!("{command} --json"));
+        let report = parse_json(&out);
+        assert_eq!((code, &report["exit_code"]), (2, &2.into()), "{command}");
+        assert!(report["error"].is_string() && out.contains(verdict), "{command}: {out}");
+    }
+}
+
+#[test]
+fn a_report_on_a_full_device_is_an_error_after_the_verdict() {
+    let (code, out, err) = super::splitbrain("simulate lock --runs 2 --report /dev/full");
+    let (_, verdict, _) = super::splitbrain("simulate lock --runs 2");
+    assert_eq!((code, out), (2, verdict));
+    pin(line_with(&err, "error: "));
 }
 
 #[test]

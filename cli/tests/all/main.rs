@@ -90,10 +90,10 @@ fn toy_in(dir: &Path, arguments: &str) -> CommandOutput {
     run_cli_in(dir, "toy", &Catalog::new().with(model::LockModel), arguments)
 }
 
-/// Removes the one line by which a resumed or merged campaign differs from an uninterrupted one.
+/// Removes the one line by which a merged campaign differs from an uninterrupted one.
 fn as_uninterrupted(output: CommandOutput) -> CommandOutput {
     let (code, out, err) = output;
-    (code, out, err.replace(include_str!("../goldens/resumed-note.txt"), ""))
+    (code, out, err.replace(include_str!("../goldens/merged-note.txt"), ""))
 }
 
 /// Runs a command on the bundled models, with `DIR` for a folder.

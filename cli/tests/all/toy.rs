@@ -372,7 +372,7 @@ fn invalid_flags_are_rejected() {
 }
 
 #[test]
-fn a_counterexample_that_cannot_be_saved_changes_no_verdict() {
+fn a_counterexample_that_cannot_be_saved_changes_no_verdict_and_exits_with_2() {
     let dir = with_counterexamples();
     for arguments in [
         "explore toy --bug always-grants --save DIR/GRANTS/found",
@@ -381,12 +381,13 @@ fn a_counterexample_that_cannot_be_saved_changes_no_verdict() {
     ] {
         let arguments = arguments.replace("GRANTS", GRANTS);
         let output = run_toy(dir.path(), &arguments);
-        assert_eq!(output.code, 1, "{arguments}");
+        assert_eq!(output.code, 2, "{arguments}");
         pin(&without_diagrams(&output.out));
         pin(&output.err);
         let json_output = run_toy(dir.path(), &format!("{arguments} --json"));
         let value = parse_json(&json_output.out);
-        assert_eq!((json_output.code, &value["exit_code"]), (1, &1.into()), "{arguments}");
+        assert_eq!((json_output.code, &value["exit_code"]), (2, &2.into()), "{arguments}");
+        assert!(value["error"].is_string() && json_output.out.contains("violated"), "{value}");
     }
 }
 

@@ -84,16 +84,32 @@ fn a_campaign_resumes_and_merges_only_with_the_same_files() {
     for flags in continuations {
         assert_eq!(run(exit::HOLDS, flags), whole);
     }
+    let saved = || ["all.json", "1.json"].map(|name| fs::read(project.path(name)).unwrap());
+    let before = saved();
     let assert_refused = || {
-        for flags in continuations.into_iter().chain([first_shard]) {
-            pin(&run(exit::ERROR, flags)["error"]);
-        }
+        let report = run(exit::INCONCLUSIVE, continuations[0]);
+        assert_eq!(report["tally"], whole["tally"]);
+        pin(&report["why"]);
+        pin(&run(exit::ERROR, continuations[1])["error"]);
+        pin(&run(exit::INCONCLUSIVE, first_shard)["stopped"]);
+        assert_eq!(saved(), before);
     };
     project.edit("cluster.toml", "SERVER_BUG", "UNUSED");
     assert_refused();
     project.edit("cluster.toml", "UNUSED", "SERVER_BUG");
     change_program(&project);
     assert_refused();
+}
+
+#[test]
+fn a_failed_campaign_of_another_executable_is_reported() {
+    let project = Project::new(&[FORGET]);
+    let run = "run cluster.toml --campaign all.json --no-shrink";
+    let found = project.expect(exit::VIOLATED, run);
+    change_program(&project);
+    let report = project.expect(exit::VIOLATED, run);
+    assert_eq!((&report["runs"], &report["invariant"]), (&found["runs"], &found["invariant"]));
+    assert!(report["untested"].to_string().contains("register has changed"), "{report}");
 }
 
 #[test]

@@ -7,6 +7,7 @@ use crate::explore::error::{Asymmetry, Fallback};
 use crate::explore::findings::{Findings, Search, SearchEnd};
 use crate::explore::packed::check::node_goals;
 use crate::explore::packed::coverage::report;
+use crate::explore::packed::large::archive::Unwritable;
 use crate::explore::packed::level::{Core, Halt};
 use crate::explore::packed::obsolete_messages::reason_to_keep;
 use crate::explore::packed::reduced::Rules;
@@ -179,6 +180,10 @@ impl<'a> Search<'a> for Packed<'a> {
             Ok(ended) => ended,
             Err(Halt::Fallback(reason)) => return Err(reason),
             Err(Halt::Failed(error)) => {
+                let is_unwritable = error.get_ref().is_some_and(|it| it.is::<Unwritable>());
+                if is_unwritable && self.limits.checkpoint.is_some() {
+                    observer.lost_checkpoint(&error);
+                }
                 core.discard_window();
                 SearchEnd::Stopped(StopReason::Other(error.to_string()), core.cursor)
             }

@@ -89,4 +89,8 @@ impl Observer for Race<'_> {
     fn stored(&mut self, disk_use: DiskUse, states: usize) {
         self.observer.stored(disk_use, states);
     }
+
+    fn lost_checkpoint(&mut self, error: &std::io::Error) {
+        self.observer.lost_checkpoint(error);
+    }
 }

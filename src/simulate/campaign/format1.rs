@@ -89,7 +89,6 @@ impl CampaignStateV1 {
             goals: self.goals,
             virtual_micros: self.virtual_micros,
             digest: self.digest,
-            other_first_digests: without_salts(&self.first_digest),
             first_digest: self.first_digest,
             measures: self.measures,
             kept: self.kept.into_iter().map(Kept::migrate).collect(),
@@ -145,29 +144,17 @@ fn read_mark(state: &mut CampaignState, mark: String, (runs, total): (u64, u64))
     }
 }
 
-/// Returns what the fingerprint of the first run was, if 1, or 1 and then 3, were chained to it. That
-/// depended on the scenario, and the file does not record it.
-fn without_salts(digest: &str) -> Vec<String> {
-    /// The inverse of the factor in `chain_digest`, modulo 2^64.
-    const INVERSE: u64 = 0xce96_5057_aff6_957b;
-    let Ok(digest) = u64::from_str_radix(digest, 16) else { return Vec::new() };
-    let unchain = |digest: u64, salt| digest.wrapping_mul(INVERSE) ^ salt;
-    [unchain(digest, 1), unchain(unchain(digest, 3), 1)].map(|it| format!("{it:016x}")).to_vec()
-}
-
 #[cfg(test)]
 mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::util::random::chain_digest;
 
     #[test]
-    fn reserved_marks_become_fields_and_the_salts_are_undone() {
-        let salted = format!("{:016x}", chain_digest(chain_digest(0xabc, 1), 3));
+    fn reserved_marks_become_fields() {
         let old = json!({
             "runs": 2, "failures": 0, "cut_short": 0, "quiet": 0, "asked_to_settle": 0, "tally": {},
-            "goals": [], "virtual_micros": 0, "digest": "0", "first_digest": salted, "measures": {},
+            "goals": [], "virtual_micros": 0, "digest": "0", "first_digest": "abc", "measures": {},
             "kept": [],
             "marks": {
                 "(revision)": [0, 3], "(paced runs)": [5, 50], "(holds)": [2, 7],
@@ -185,8 +172,7 @@ mod tests {
                 "holds": 7, "longest_outage_micros": 9, "known": { "lost": 6 },
                 "declared_goals": { "a (b) c": 1, "missed": 0 },
             },
-            "marks": { "(holds) a lock": [1, 2] }, "digest": "0", "first_digest": salted,
-            "other_first_digests": [format!("{:016x}", chain_digest(0xabc, 1) ^ 2), "0000000000000abc"],
+            "marks": { "(holds) a lock": [1, 2] }, "digest": "0", "first_digest": "abc",
         });
         assert_eq!(json!(state), expected);
         assert_eq!(CampaignState::deserialize(expected).unwrap(), state);

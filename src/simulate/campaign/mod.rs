@@ -100,8 +100,8 @@ pub struct Campaign {
     pub twice: bool,
     /// Where the runs' plans come from.
     pub plans: Plans,
-    /// The saved state to resume from. Its runs are not executed again. It must have the current
-    /// [revision](CampaignState::REVISION), and the kinds of run that the campaign makes.
+    /// The saved state to resume from. Its runs are not executed again. It must be from
+    /// [this build](CampaignState::build_conflict), and have the kinds of run that the campaign makes.
     pub from: Option<Box<CampaignState>>,
 }
 

@@ -93,7 +93,7 @@ pub(crate) fn append(
         part.load(shard, &range)?;
         shard_kinds.resume(&shard.kept);
     } else {
-        part.resume(shard, &runner, &mut shard_kinds, &Interrupt::default())?;
+        part.adopt(shard, &runner, &mut shard_kinds, &Interrupt::default())?;
     }
 
     let chain = |start| digests.iter().copied().fold(start, chain_digest);
@@ -142,6 +142,7 @@ impl CampaignState {
         let CampaignState {
             revision: _,
             release: _,
+            build: _,
             runs,
             failures,
             paced,

@@ -1,4 +1,4 @@
-//! The saved state of a campaign, and the revision that decides whether it can continue.
+//! The saved state of a campaign, and whether it can continue.
 
 use std::collections::BTreeMap;
 
@@ -8,6 +8,7 @@ use serde_json::Value as Json;
 
 use crate::protocol::Span;
 use crate::simulate::{Counts, DistinctFailure, Measures, PacedRuns, TailRuns, Tally};
+use crate::util::checksum::this_build;
 use crate::util::is_default;
 
 /// The saved state of a campaign, from which it can be resumed.
@@ -23,6 +24,10 @@ pub struct CampaignState {
     pub revision: u64,
     /// The version of splitbrain that saved the state, and so can repeat its runs.
     pub release: String,
+    /// The checksum of the executable that saved the state. Only that build can resume it. States of
+    /// splitbrain 0.2.0 and earlier lack it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub build: Option<String>,
     /// Runs executed.
     pub runs: u64,
     /// Runs that failed.
@@ -87,9 +92,11 @@ pub struct CampaignState {
     pub virtual_micros: u64,
     /// The fingerprint so far, in hexadecimal.
     pub digest: String,
-    /// The fingerprint of the first run. If it differs on resuming, the model has changed.
+    /// The fingerprint of the first run. If it differs on resuming or merging, the runs are of another
+    /// campaign.
     pub first_digest: String,
-    /// The other values that this fingerprint may have, if an older file does not determine it.
+    /// Unused. A state that splitbrain 0.2.0 has migrated may have it.
+    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "is_default")]
     pub other_first_digests: Vec<String>,
     /// Whether a predicate has captured a value, so that the campaign cannot be resumed.
@@ -119,10 +126,24 @@ fn sparse<S: Serializer>(fields: &impl Serialize, serializer: S) -> Result<S::Ok
 
 impl CampaignState {
     /// The revision of this simulator. It is raised whenever a seed gives other runs, or a run another
-    /// result. Only a campaign of the same revision can continue.
+    /// result. Only shards of this revision give a verdict when they are merged.
     pub const REVISION: u64 = 6;
 
-    /// Returns why the campaign cannot continue, if it has another revision.
+    /// Returns why the campaign cannot continue, if another build has saved it. Its runs then say
+    /// nothing about the code of this one.
+    pub fn build_conflict(&self) -> Option<String> {
+        self.revision_conflict().or_else(|| match this_build() {
+            Ok(build) if self.build.as_ref() == Some(&build) => None,
+            Ok(_) => Some(
+                "the file is from another build, so its runs say nothing about this code; resume it \
+                 with the executable that began it, or name another file to start over"
+                    .to_string(),
+            ),
+            Err(why) => Some(why),
+        })
+    }
+
+    /// Returns why the campaign's runs cannot be repeated, if it has another revision.
     pub fn revision_conflict(&self) -> Option<String> {
         let CampaignState { revision, release, .. } = self;
         let age = match revision.cmp(&CampaignState::REVISION) {

@@ -16,9 +16,9 @@ use crate::simulate::campaign::sampler::RunId;
 use crate::simulate::campaign::state::CampaignState;
 use crate::simulate::campaign::{Campaign, Simulation};
 use crate::simulate::run::measures::Measures;
-use crate::simulate::run::outcome::Outcome;
 use crate::system::untyped::{AnyScenario, TimerStage, TimerUse};
 use crate::system::{Unaccepted, UnchangedMonitors};
+use crate::util::checksum::this_build;
 use crate::util::lists::collect_by_insert;
 use crate::util::words::{pluralize, to_strings};
 
@@ -108,6 +108,7 @@ impl CampaignTotals {
             counts[..counts.iter().rposition(|left| *left > 0).map_or(0, |last| last + 1)].to_vec()
         };
         CampaignState {
+            build: this_build().ok(),
             unaccepted: trimmed(&self.unaccepted.left),
             withheld: trimmed(&self.unaccepted.withheld),
             unfired_timers: to_strings(&self.timers.unfired()),
@@ -164,12 +165,11 @@ impl CampaignTotals {
         }
     }
 
-    /// Resumes from a saved state. The first run and the kept failing runs are repeated to detect a
-    /// changed model.
+    /// Resumes from a state that this build has saved.
     ///
     /// # Errors
     ///
-    /// The state belongs to another campaign or revision, the model has changed, or it captures a value.
+    /// Another build has saved the state, or [`adopt`](Self::adopt) refuses it.
     pub(super) fn resume(
         &mut self,
         results: &CampaignState,
@@ -177,9 +177,22 @@ impl CampaignTotals {
         kinds: &mut FailureKinds<'_>,
         interrupt: &Interrupt,
     ) -> Result<Resumed, String> {
-        if let Some(why) = results.revision_conflict() {
-            return Err(why);
-        }
+        results.build_conflict().map_or_else(|| self.adopt(results, runner, kinds, interrupt), Err)
+    }
+
+    /// Adopts a saved state of this revision. The first run and the kept failing runs are repeated: a
+    /// state records neither the scenario nor the seed, and a shard may be from another build.
+    ///
+    /// # Errors
+    ///
+    /// The state belongs to another campaign, or the scenario captures a value.
+    pub(super) fn adopt(
+        &mut self,
+        results: &CampaignState,
+        runner: &Runner<'_>,
+        kinds: &mut FailureKinds<'_>,
+        interrupt: &Interrupt,
+    ) -> Result<Resumed, String> {
         if let Some(capture) = capture_in(runner.prepared.scenario) {
             return Err(capture.refusal("a saved campaign"));
         }
@@ -214,7 +227,7 @@ impl CampaignTotals {
     /// Checks that the first run and the `kept` runs give their saved results, and refreshes the
     /// failures of those in `kinds`.
     fn repeat_runs(
-        &mut self,
+        &self,
         runner: &Runner<'_>,
         kept: &[DistinctFailure],
         kinds: &mut FailureKinds<'_>,
@@ -226,14 +239,9 @@ impl CampaignTotals {
                 RunId::of(run)
             )
         };
-        if self.results.runs > 0 {
-            let first = runner.campaign.first;
-            let Outcome { digest, .. } = runner.outcome_of(first).1;
-            let others = &self.results.other_first_digests;
-            if digest != self.first_digest && !others.contains(&format!("{digest:016x}")) {
-                return Err(changed(first));
-            }
-            self.first_digest = digest;
+        let first = runner.campaign.first;
+        if self.results.runs > 0 && runner.outcome_of(first).1.digest != self.first_digest {
+            return Err(changed(first));
         }
 
         for (index, kept) in kept.iter().enumerate() {
@@ -243,8 +251,6 @@ impl CampaignTotals {
                 kinds.refresh(index, entry, same.ok_or_else(|| changed(kept.run))?);
             }
         }
-        self.results.other_first_digests.clear();
-        self.results.release = env!("CARGO_PKG_VERSION").to_string();
         Ok(())
     }
 

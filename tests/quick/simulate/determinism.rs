@@ -66,7 +66,7 @@ const GOLDEN: [(&str, &str, Sampler, &str, u64); 5] = [
 ];
 
 /// Each revision of the simulator, with a fingerprint of its runs. Add a row, and never change one:
-/// saved campaigns of that revision would continue with other runs. Two rows are equal if only defaults
+/// saved shards of that revision would be merged with other runs. Two rows are equal if only defaults
 /// that these scenarios do not use differ, or only the properties.
 const REVISIONS: &[(u64, u64)] =
     &[(4, 0x4f4a_97af_56dd_ffb7), (5, 0x4f4a_97af_56dd_ffb7), (6, 0x4f4a_97af_56dd_ffb7)];

@@ -363,7 +363,7 @@ fn a_fault_that_cannot_be_injected_is_an_omission_or_an_error() {
 }
 
 #[test]
-fn a_campaign_of_another_revision_is_not_continued() {
+fn a_campaign_of_another_revision_or_build_is_not_continued() {
     let scenario = once(true, RESTART);
     let mut saver = Saver::default();
     simulate(&scenario, &Campaign::new(1, 1), &mut saver).expect("a valid scenario");
@@ -376,6 +376,9 @@ fn a_campaign_of_another_revision_is_not_continued() {
         let other = CampaignState { revision, release: "7.8.9".to_string(), ..saver.state() };
         assert_eq!(resume(other.clone()).err().map(String::from), other.revision_conflict());
         pin(&resume(other).unwrap_err());
+    }
+    for build in [None, Some("0123456789abcdef".to_string())] {
+        pin(&resume(CampaignState { build, ..saver.state() }).unwrap_err());
     }
 }
 

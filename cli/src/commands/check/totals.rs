@@ -28,8 +28,6 @@ pub(super) struct Totals {
     /// Whether a pass was printed without its details.
     pub summarized: bool,
     pub warnings: WarningList,
-    /// The first error in saving a counterexample.
-    save_error: Option<CliError>,
 }
 
 impl Totals {
@@ -37,7 +35,6 @@ impl Totals {
         self.code = exit::most_severe(self.code, result.code);
         *self.by_code.entry(result.code).or_default() += 1;
         self.values.push(result.value);
-        self.save_error = self.save_error.take().or(result.save_error);
     }
 
     /// Prints the totals, and returns the exit code of the command.
@@ -73,10 +70,6 @@ impl Totals {
             self.add_headline(&mut page);
             self.add_hints(&mut page);
             session.print(&page.finish())?;
-        }
-
-        if let Some(error) = self.save_error.or(self.warnings.save_error) {
-            session.eprintln(&format!("warning: {}", error.0));
         }
         Ok(self.code)
     }

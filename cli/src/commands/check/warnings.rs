@@ -1,7 +1,5 @@
 //! The warnings of the checks that hold. They are printed together, before the totals.
 
-use std::path::Path;
-
 use serde_json::{Value, json};
 use splitbrain::catalog::{AnyModel, Request};
 use splitbrain::internal::check::Warnings;
@@ -10,7 +8,7 @@ use splitbrain::testing::Warning;
 use crate::arguments::SaveFlags;
 use crate::commands::title;
 use crate::print::Page;
-use crate::session::CliError;
+use crate::session::Session;
 
 /// The subfolder of `--save` for the traces. A regression test does not read subfolders.
 const FOLDER: &str = "warnings";
@@ -20,8 +18,6 @@ pub(in crate::commands) struct WarningList {
     entries: Vec<Entry>,
     /// A sentence for each short check that did not finish.
     unfinished: Vec<String>,
-    /// The first error in saving a trace.
-    pub save_error: Option<CliError>,
 }
 
 struct Entry {
@@ -37,6 +33,7 @@ impl WarningList {
     /// Adds the warnings of a scenario, and saves their traces.
     pub fn add(
         &mut self,
+        session: &mut Session<'_>,
         model: &dyn AnyModel,
         request: &Request,
         new: Warnings,
@@ -51,14 +48,12 @@ impl WarningList {
             if self.entries.iter().any(is_same) {
                 continue;
             }
-            let folder = Path::new(&flags.save).join(FOLDER);
+            let folder = flags.folder().join(FOLDER);
             let mut saved = Vec::new();
             let cases = if flags.no_save { &[] } else { warning.cases() };
             for case in cases {
-                match case.save(&folder) {
-                    Ok(path) => saved.extend(path.map(|path| path.display().to_string())),
-                    Err(error) => _ = self.save_error.get_or_insert(error.into()),
-                }
+                let path = session.written_in(&flags.save, case.save(&folder)).flatten();
+                saved.extend(path.map(|path| path.display().to_string()));
             }
             self.entries.push(Entry {
                 model: model.name().to_string(),

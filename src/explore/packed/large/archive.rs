@@ -16,7 +16,8 @@ use std::path::{Path, PathBuf};
 
 use crate::explore::packed::large::block::{BlockSummary, StateBlock};
 use crate::explore::packed::large::checkpoint::Checkpoint;
-use crate::explore::packed::large::encoding::{checksum, try_value, value_part};
+use crate::explore::packed::large::encoding::{try_value, value_part};
+use crate::util::checksum::checksum;
 use crate::util::folder::sync_dir;
 use crate::util::lists::SharedSort;
 use crate::util::shell;
@@ -113,7 +114,7 @@ struct ArchiveContents {
 impl ArchiveContents {
     /// Reads the whole file without changing it. The error for a damaged file says how to proceed.
     fn scan(path: &Path) -> io::Result<ArchiveContents> {
-        let unreadable = |error| io_context("read", path, &error);
+        let unreadable = |error| read_error(path, &error);
         let records = RecordFile { file: File::open(path).map_err(unreadable)?, end: 0 };
         let mut contents = ArchiveContents::default();
         let mut offset = 0;
@@ -228,7 +229,7 @@ impl Archive {
     pub(super) fn open(dir: &Path, name: &str) -> io::Result<(Archive, BlockSummary)> {
         let path = |extension: &str| dir.join(format!("{name}.{extension}"));
         let mut archive = Archive::from_files(dir, &|extension| open_or_create(&path(extension)))?;
-        sync_dir(dir).map_err(|error| io_context("write to", dir, &error))?;
+        sync_dir(dir).map_err(|error| Unwritable::error(dir, error))?;
         let ArchiveContents { end, depth, blocks, checkpoints, summary, digest } =
             ArchiveContents::scan(&path(STATES_EXTENSION))?;
         archive.records.end = end;
@@ -241,7 +242,7 @@ impl Archive {
         let [records, even, odd] = EXTENSIONS.map(|extension| {
             let file = fs::create_dir_all(dir).and_then(|()| open(extension));
             let file = file.and_then(|file| Ok(RecordFile { end: file.metadata()?.len(), file }));
-            file.map_err(|error| io_context("write to", dir, &error))
+            file.map_err(|error| Unwritable::error(dir, error))
         });
         Ok(Archive {
             dir: dir.to_path_buf(),
@@ -279,7 +280,7 @@ impl Archive {
 
     /// Appends a block of states at the given depth.
     pub(super) fn add(&mut self, block: StateBlock, depth: u32) -> io::Result<()> {
-        self.write(block, depth).map_err(|error| io_context("write to", &self.dir, &error))
+        self.write(block, depth).map_err(|error| Unwritable::error(&self.dir, error))
     }
 
     fn write(&mut self, mut block: StateBlock, depth: u32) -> io::Result<()> {
@@ -304,7 +305,7 @@ impl Archive {
         let digest = self.digest.to_le_bytes();
         let written = self.append(&[&[CHECKPOINT], &digest[..], checkpoint, miss_log].concat());
         let synced = written.and_then(|offset| self.records.file.sync_data().map(|()| offset));
-        self.checkpoints.push(synced.map_err(|error| io_context("write to", &self.dir, &error))?);
+        self.checkpoints.push(synced.map_err(|error| Unwritable::error(&self.dir, error))?);
         Ok(())
     }
 
@@ -351,7 +352,7 @@ impl Archive {
                 Err(io::Error::other("the data on disk differs from what was written"))
             }
         });
-        record.map_err(|error| io_context("read", &self.dir, &error))
+        record.map_err(|error| read_error(&self.dir, &error))
     }
 }
 
@@ -376,7 +377,21 @@ pub(super) fn open_or_create(path: &Path) -> io::Result<File> {
     File::options().read(true).write(true).create(true).truncate(false).open(path)
 }
 
-/// Adds the operation and the folder to an error.
-pub(super) fn io_context(action: &str, dir: &Path, error: &io::Error) -> io::Error {
-    io::Error::other(format!("the search cannot {action} {}: {error}", dir.display()))
+/// Adds the folder to an error.
+fn read_error(dir: &Path, error: &io::Error) -> io::Error {
+    io::Error::other(format!("the search cannot read {}: {error}", dir.display()))
+}
+
+/// An error in writing to the folder of a search.
+#[derive(Debug, thiserror::Error)]
+#[error("the search cannot write to {}: {error}", dir.display())]
+pub(in crate::explore::packed) struct Unwritable {
+    dir: PathBuf,
+    error: io::Error,
+}
+
+impl Unwritable {
+    pub(super) fn error(dir: &Path, error: io::Error) -> io::Error {
+        io::Error::other(Unwritable { dir: dir.to_path_buf(), error })
+    }
 }

@@ -10,7 +10,7 @@ use crate::explore::packed::found_states::{FoundStates, in_any_width};
 use crate::explore::packed::key::Word;
 use crate::explore::packed::large::archive::Archive;
 use crate::explore::packed::large::block::{BLOCK_LEN, BlockSummary, StateBlock};
-use crate::explore::packed::large::encoding::{checksum, take_value, value_part};
+use crate::explore::packed::large::encoding::{take_value, value_part};
 use crate::explore::packed::level::{Core, Halt, REMEASURE_DIVISOR};
 use crate::explore::packed::trace::PackedStep;
 use crate::explore::packed::values::{Values, bound_from_id, bound_id};
@@ -20,6 +20,7 @@ use crate::observer::{DiskUse, Observer};
 use crate::protocol::node;
 use crate::scenario::facts::StopReason;
 use crate::scenario::{Bound, Violation};
+use crate::util::checksum::checksum;
 
 /// The bytes of the miss log that a resumed search replays before it first checks its limits.
 const FIRST_LOG_BYTES: usize = 1 << 18;

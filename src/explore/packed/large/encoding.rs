@@ -3,9 +3,6 @@
 //! The `try_` functions return `None` for malformed bytes, and serve to check a file. The others
 //! panic: they read only what has been checked, or what the same program has just written.
 
-use std::hash::Hasher;
-
-use rustc_hash::FxHasher;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -109,11 +106,4 @@ pub(super) fn read_keys<W: Word>(mut bytes: &[u8], layout: &Layout) -> Vec<W> {
         keys.iter_mut().for_each(|key| *key = old.convert(*key, layout));
     }
     keys
-}
-
-/// Returns a non-cryptographic checksum.
-pub(super) fn checksum(bytes: &[u8]) -> u64 {
-    let mut hasher = FxHasher::with_seed(bytes.len() + 1);
-    hasher.write(bytes);
-    hasher.finish()
 }

@@ -8,22 +8,21 @@
 use std::fs::{File, TryLockError};
 use std::io::{self, Read, Write};
 use std::path::Path;
-use std::sync::OnceLock;
 
 use crate::explore::Limits;
-use crate::explore::packed::large::archive::{archives_in, io_context, open_or_create, verify};
-use crate::explore::packed::large::encoding::checksum;
+use crate::explore::packed::large::archive::{Unwritable, archives_in, open_or_create, verify};
 use crate::explore::peers::{Peers, gather};
 use crate::scenario::FunctionId;
 use crate::scenario::capturing::Capture;
 use crate::system::untyped::AnyScenario;
+use crate::util::checksum::{checksum, this_build};
 use crate::util::folder::{create_dir_synced, sync_dir};
 
 /// The file that identifies the search whose checkpoints a folder holds.
 const FILE: &str = "search.txt";
 
-/// The executable is hashed in blocks of this size.
-const BLOCK_BYTES: u64 = 1 << 16;
+/// How much more than its own identity a search reads of that file.
+const EXTRA_BYTES: u64 = 1 << 16;
 
 /// A search's lock on its checkpoint folder.
 pub(super) struct DirLock(File);
@@ -65,7 +64,7 @@ impl Identity {
             format!("--keep-obsolete: {}", limits.keep_obsolete),
             format!("--no-symmetry, --states or --coverage: {}", no_symmetry || limits.coverage),
             format!("--symmetric: {:?}", limits.symmetric),
-            format!("build of the program: {:016x}", executable_checksum()?),
+            format!("build of the program: {}", this_build()?),
         ]);
         lines.extend(functions.iter().map(|(name, id)| format!("predicate of {name}: {id:?}")));
         lines.push(format!("settings of the scenario: {:016x}", settings_checksum(scenario)));
@@ -83,7 +82,7 @@ impl Identity {
     /// Locks a folder for the checkpoints of this search. Refuses, and leaves unchanged,
     /// checkpoints that are damaged or belong to another search.
     pub(super) fn claim(&self, dir: &Path) -> Result<DirLock, String> {
-        let write_error = |error: io::Error| io_context("write to", dir, &error).to_string();
+        let write_error = |error: io::Error| Unwritable::error(dir, error).to_string();
         create_dir_synced(dir).map_err(write_error)?;
         let lock = DirLock(open_or_create(&dir.join(FILE)).map_err(write_error)?);
         let mut file = &lock.0;
@@ -93,7 +92,7 @@ impl Identity {
         }
         let mut theirs = Vec::new();
         // A longer file differs anyway.
-        let length = self.0.len() as u64 + BLOCK_BYTES;
+        let length = self.0.len() as u64 + EXTRA_BYTES;
         file.take(length).read_to_end(&mut theirs).map_err(write_error)?;
         if !has_checkpoint(dir) && self.0.as_bytes().starts_with(&theirs) {
             let rest = &self.0.as_bytes()[theirs.len()..];
@@ -129,25 +128,6 @@ impl Identity {
 /// [`Limits::checkpoint`].
 pub fn has_checkpoint(dir: &Path) -> bool {
     !archives_in(dir).is_empty()
-}
-
-/// Returns the checksum of this executable.
-fn executable_checksum() -> Result<u64, String> {
-    static SUM: OnceLock<io::Result<u64>> = OnceLock::new();
-    let sum = SUM.get_or_init(|| {
-        // This path still works if the executable was rebuilt while running.
-        let running = cfg!(target_os = "linux").then(|| File::open("/proc/self/exe").ok());
-        let file = running.flatten().map_or_else(|| File::open(std::env::current_exe()?), Ok)?;
-        let mut sum = 0_u64;
-        loop {
-            let mut part = sum.to_le_bytes().to_vec();
-            if (&file).take(BLOCK_BYTES).read_to_end(&mut part)? == 0 {
-                return Ok(sum);
-            }
-            sum = checksum(&part);
-        }
-    });
-    sum.as_ref().copied().map_err(|error| format!("this program cannot read its own file: {error}"))
 }
 
 /// Returns the checksum of a scenario's `Debug` output, with ids in place of function addresses,
