@@ -70,8 +70,17 @@ pub(crate) fn find_model<'a>(
 
 /// Fails early if the command cannot write one of its output files.
 pub(crate) fn check_outputs(command: &Command) -> Result<(), CliError> {
+    let mut files = Vec::new();
     for path in output_paths(command).into_iter().filter(|path| !is_stdio(path)) {
         try_to_write(&path)?;
+        let file = std::fs::canonicalize(&path).or_else(|_| std::path::absolute(&path)).ok();
+        if files.contains(&file) {
+            let path = path.display();
+            return Err(CliError(format!(
+                "{path} is named for two outputs; name another file for one"
+            )));
+        }
+        files.push(file);
     }
     Ok(())
 }

@@ -3,8 +3,8 @@
 use super::{Continuation, Counterexample};
 use crate::explain::label::describe_step;
 use crate::protocol::{Act, Protocol};
-use crate::recovery::FailingRun;
 use crate::recovery::stored::Misfit;
+use crate::recovery::{FailingRun, RunSource};
 use crate::scenario::Scenario;
 use crate::system::replay::{judge_end, replay_steps};
 use crate::system::untyped::{AnyScenario, AnyStep, untyped_steps};
@@ -21,7 +21,7 @@ impl<P: Protocol> Counterexample<P> {
     }
 
     /// Returns the stored run, if it still violates the property.
-    pub(super) fn stored_failure(&self, judging: &Scenario<P>) -> Option<FailingRun> {
+    fn stored_failure(&self, judging: &Scenario<P>) -> Option<FailingRun> {
         if self.is_undecided() {
             return None;
         }
@@ -30,25 +30,41 @@ impl<P: Protocol> Counterexample<P> {
         stored.failing_run(judging, &self.last_state(judging).ok()?, &recorded).ok()
     }
 
+    /// Returns the stored run, or the one that a search finds in its place. If the file has none, the
+    /// renderer searches.
+    pub(super) fn run_to_draw(&self, judging: &Scenario<P>) -> Option<FailingRun> {
+        if self.is_undecided()
+            || self.continuation.is_none() && self.recorded.unreadable_run.is_none()
+        {
+            return None;
+        }
+        self.stored_failure(judging).or_else(|| {
+            let judging = &judging.erased();
+            let (_, mut run) =
+                self.last_state(judging).ok()?.recovery_violation(judging, self.target())?;
+            run.source = RunSource::InPlaceOfFile;
+            Some(run)
+        })
+    }
+
     /// Judges what follows the steps, which end in `state`. A search decides unless the stored run does.
     pub(super) fn judge_end(&self, judging: &AnyScenario, state: &SearchState) -> Replay {
-        let search = || judge_end(judging, &untyped_steps(&self.steps), self.target(), state);
-        let stored = self.untyped_continuation().filter(|_| !self.is_undecided());
-        let Some(stored) = stored else { return search() };
-
-        let misfit = match stored.failing_run(judging, state, &self.violation()) {
-            Ok(run) => {
-                let violation = run.failure(&self.invariant);
-                return Replay::Breaks { steps: self.steps.len(), violation };
-            }
-            Err(misfit) => misfit,
+        let outdated = match self.untyped_continuation() {
+            _ if self.is_undecided() => None,
+            None => self.recorded.unreadable_run.clone(),
+            Some(stored) => match stored.failing_run(judging, state, &self.violation()) {
+                Ok(run) => {
+                    let violation = run.failure(&self.invariant);
+                    return Replay::Breaks { steps: self.steps.len(), violation };
+                }
+                Err(misfit) => Some(stored.explain(&misfit, judging)),
+            },
         };
-        match search() {
-            Replay::Breaks { steps, violation } => {
-                let why = stored.explain(&misfit, judging);
+        match (judge_end(judging, &untyped_steps(&self.steps), self.target(), state), outdated) {
+            (Replay::Breaks { steps, violation }, Some(why)) => {
                 Replay::Breaks { steps, violation: violation.in_place_of_stored_run(why) }
             }
-            other => other,
+            (searched, _) => searched,
         }
     }
 }

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 use serde_json::value::RawValue;
 
-use crate::counterexample::error::{other_version, what_is_wrong_in};
+use crate::counterexample::error::{other_version, what_is_wrong, what_is_wrong_in};
 use crate::counterexample::{
     Continuation, Counterexample, FORMAT, FileError, FoundBy, Recorded, SavedRequest, VERSION,
     ViolationKind, what_has_changed,
@@ -138,6 +138,7 @@ impl<C, P: Protocol> Fields<C, Step<P>, P::Input> {
             check: self.check,
             input_seeds: self.input_seeds,
             former_wording: self.migrated.then_some(FormerWording),
+            unreadable_run: None,
         };
 
         match self.version {
@@ -265,20 +266,22 @@ pub(crate) fn parse_for(
             parsed.map_err(|error| to_error(&["requests", &index.to_string(), "input"], &error))?;
     }
     // An edit of the model may have removed a value that only this run has. A search then replaces it.
-    let read = |(_, role, value): (_, _, &mut Value)| {
+    let mut later = (1..).zip(fields.continuation.iter_mut().flat_map(|run| &mut run.steps));
+    let unreadable_run = later.find_map(|(number, step): (usize, _)| {
+        let (_, role, value) = payload(&mut step.act)?;
         let SavedValue(json) = value.as_typed();
-        codec.read(role, json).map(|parsed| *value = parsed).is_ok()
-    };
-    fields
-        .continuation
-        .take_if(|run| !run.steps.iter_mut().filter_map(|it| payload(&mut it.act)).all(read));
+        let error = codec.read(role, json).map(|parsed| *value = parsed).err()?;
+        Some(format!("its step {number} does not load: {}", what_is_wrong(&error)))
+    });
+    fields.continuation.take_if(|_| unreadable_run.is_some());
 
     if fields.run.is_some() && !fields.steps.is_empty() {
         let why = "it has both `run` and `steps`; leave `steps` empty, or remove `run`";
         return Err(FileError::Unknown { place: file_name.to_string(), why: why.to_string() });
     }
     let file = fields.into_counterexample(protocol);
-    let file = file.map_err(|why| FileError::Unknown { place: file_name.to_string(), why })?;
+    let mut file = file.map_err(|why| FileError::Unknown { place: file_name.to_string(), why })?;
+    file.recorded.unreadable_run = unreadable_run;
     file.check_steps(file_name, |step| file.check_step(step))?;
     Ok(file)
 }

@@ -19,6 +19,8 @@ pub struct Recorded {
     /// For each input among the steps, how the protocol's strategy has made it.
     pub(crate) input_seeds: Vec<Option<Recipe>>,
     pub(super) former_wording: Option<FormerWording>,
+    /// If a value of the file's run after faults stop does not load, why. The run is then left out.
+    pub(super) unreadable_run: Option<String>,
 }
 
 impl Recorded {

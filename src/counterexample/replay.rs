@@ -95,7 +95,7 @@ impl<P: Protocol> Counterexample<P> {
             return None;
         }
         if self.run.is_some() {
-            return scenario.has_eager_requests().then(|| {
+            return (self.requests.is_none() && scenario.has_eager_requests()).then(|| {
                 "if an earlier release saved the file, it may have stalled only because its clients \
                  were idle or had no request left; then remove it"
                     .to_string()
@@ -122,7 +122,7 @@ impl<P: Protocol> Counterexample<P> {
         }
         let steps = untyped_steps(&self.steps);
         let state = replay_all(&system, &steps).ok()?;
-        match self.stored_failure(&scenario) {
+        match self.run_to_draw(&scenario) {
             Some(run) => Unrecovered::of_run(&system, &steps, &state, &self.invariant, run),
             None => Unrecovered::after(&system, &steps, &state, self.target()),
         }
@@ -168,7 +168,7 @@ impl<P: Protocol> Counterexample<P> {
             return render_run(scenario, run, &self.invariant);
         }
         let (scenario, steps) = (self.judging(scenario), untyped_steps(&self.steps));
-        let stored = self.stored_failure(&scenario);
+        let stored = self.run_to_draw(&scenario);
         render(&scenario.erased(), &steps, self.target(), stored, Wording::Debug)
     }
 
@@ -181,7 +181,7 @@ impl<P: Protocol> Counterexample<P> {
             return CompactDiagram::of_run(&scenario.erased(), run, &self.invariant);
         }
         let scenario = self.judging(scenario);
-        let stored = self.stored_failure(&scenario);
+        let stored = self.run_to_draw(&scenario);
         CompactDiagram::new(&scenario.erased(), &untyped_steps(&self.steps), self.target(), stored)
     }
 
@@ -195,7 +195,7 @@ impl<P: Protocol> Counterexample<P> {
             return run_to_svg(&scenario.erased(), run, &self.invariant, highlights);
         }
         let scenario = self.judging(scenario);
-        let (steps, stored) = (untyped_steps(&self.steps), self.stored_failure(&scenario));
+        let (steps, stored) = (untyped_steps(&self.steps), self.run_to_draw(&scenario));
         trace_to_svg(&scenario.erased(), &steps, self.target(), stored, highlights)
     }
 

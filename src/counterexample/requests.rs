@@ -102,9 +102,6 @@ impl Counterexample {
         for request in requests {
             own.scripts[usize::from(request.client.0)].inputs.push(request.entry());
         }
-        if !generated.is_empty() {
-            own.simulation.repeats = Some(false);
-        }
 
         // A repair may add a failure detector, whose reports are no requests.
         let nodes = Start::of_trace(scenario, &[]).state.world.nodes;
@@ -125,10 +122,15 @@ impl Counterexample {
     pub(crate) fn for_own_requests(&self) -> Counterexample {
         let mut file = self.clone();
         file.recorded.details.needs.inputs = None;
-        if let (Some(run), Some(requests)) = (&mut file.run, &self.requests) {
-            run.plan.workload.repeats &= requests.iter().all(|request| request.number.is_none());
+        if let Some(run) = &mut file.run {
+            run.plan.workload.repeats &= !self.has_generated_requests();
         }
         file
+    }
+
+    #[inline]
+    pub(crate) fn has_generated_requests(&self) -> bool {
+        self.requests.iter().flatten().any(|request| request.number.is_some())
     }
 
     /// Returns whether this is a stall that records no requests, and had more clients than `scenario` has.

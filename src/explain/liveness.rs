@@ -3,7 +3,7 @@
 
 use crate::protocol::cuts::Cuts;
 use crate::protocol::node::try_user_code;
-use crate::recovery::FailingRun;
+use crate::recovery::{FailingRun, RunSource};
 use crate::scenario::Violation;
 use crate::system::starts::initial_step_count;
 use crate::system::untyped::{AnyInvariant, AnyScenario, AnyStep};
@@ -76,7 +76,7 @@ impl Unrecovered {
             })
         };
         if let Some(index) = unrecoverable.filter(|index| *index < known)
-            && (!run.is_stored || is_confirmed())
+            && (run.source != RunSource::File || is_confirmed())
         {
             remarks.push((index, "from here on there is no way out".to_string()));
         }
@@ -157,6 +157,9 @@ pub(super) fn faults_stop(
     }
     for node in &run.stay_down {
         remark += &format!("; {} stays down", scenario.node_name(*node));
+    }
+    if run.source == RunSource::InPlaceOfFile {
+        remark += "; the file's run does not apply, so this is another";
     }
     (trace.len() + run.dropped, remark)
 }

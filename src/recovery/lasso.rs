@@ -29,6 +29,17 @@ const STOPS_TIME: &str = "timers without a delay can fire forever, so that no ti
 const NO_BOUND: &str = "timers can fire any number of times while a node accepts a message only \
     intermittently, and defers it otherwise";
 
+/// Where a [`FailingRun`] comes from.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(crate) enum RunSource {
+    #[default]
+    Search,
+    /// No search of this model has shown what it says about other schedules.
+    File,
+    /// A search has found it, because the run of a file does not apply.
+    InPlaceOfFile,
+}
+
 /// A run that does not recover.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct FailingRun {
@@ -54,8 +65,7 @@ pub(crate) struct FailingRun {
     pub(crate) relapses: bool,
     /// Why the invariant does not hold in the last state.
     pub(crate) reason: Reason,
-    /// Whether it is from a file, so that no search of this model has shown `unrecoverable_at`.
-    pub(crate) is_stored: bool,
+    pub(crate) source: RunSource,
     /// The run with drift that was found first. Earlier releases reported that one.
     pub(super) replaces: Option<Box<FailingRun>>,
 }

@@ -92,7 +92,7 @@ use crate::recovery::timing::TimerModel;
 use crate::util::errors::Stopped;
 
 pub(crate) use from_state::{Undecided, sample_failure};
-pub(crate) use lasso::FailingRun;
+pub(crate) use lasso::{FailingRun, RunSource};
 pub(crate) use lookahead::Batching;
 pub(crate) use origins::Origin;
 pub(crate) use query::Query;

@@ -9,7 +9,7 @@ use crate::recovery::interned::{InFlightFate, InternedParts, Key};
 use crate::recovery::statuses::RecoveryStatus;
 use crate::recovery::timing::TimerModel;
 use crate::recovery::undecided::UnfinishedRun;
-use crate::recovery::{FailingRun, MAX_STATES, Origin, Query};
+use crate::recovery::{FailingRun, MAX_STATES, Origin, Query, RunSource};
 use crate::scenario::Violation;
 use crate::system::SearchState;
 use crate::system::untyped::{AnyScenario, AnyStep};
@@ -246,7 +246,7 @@ impl Continuation<AnyStep> {
         let run = FailingRun {
             unrecoverable_at: self.unrecoverable_after.map(|at| at.min(self.steps.len())),
             can_recover: recorded.unrecovering().is_some_and(|it| it.could_recover),
-            is_stored: true,
+            source: RunSource::File,
             ..run
         };
         Ok(Checked { run, states })

@@ -341,6 +341,14 @@ fn a_passed_campaign_of_format_2_is_reported_and_left_intact() {
 }
 
 #[test]
+fn a_report_does_not_replace_its_campaign() {
+    let folder = dir();
+    let command = "simulate toy --runs 4 --campaign DIR/c.json --report DIR/./c.json";
+    let (code, _, err) = run(folder.path(), command);
+    assert!(code == 2 && err.contains("two outputs"), "{err}");
+}
+
+#[test]
 fn a_file_in_use_is_refused_to_a_campaign_and_to_a_shard() {
     let folder = dir();
     let lock = FileLock::try_new(&folder.path().join("c.json")).expect("a folder");

@@ -122,9 +122,9 @@ fn wider(fix: &FixRequest<'_>, declared: &AnyScenario, kept: &KeptFile) -> Optio
 
     wider = file.with_missing_kinds(wider.as_ref().unwrap_or(declared)).or(wider);
 
-    // The file's cluster may lack the targets of some requests.
+    // The file's cluster may lack the targets of some requests. Generated ones would run out.
     let own = kept.own_scenario(declared);
-    if file.with_own_requests(&own).is_some() {
+    if !file.has_generated_requests() && file.with_own_requests(&own).is_some() {
         wider = file.with_own_requests(wider.as_ref().unwrap_or(declared)).or(wider);
     }
 

@@ -20,6 +20,10 @@ use crate::system::replay::ReplayDivergence;
 use crate::system::untyped::AnyScenario;
 use crate::system::waiting::{Wait, give_ups};
 
+/// A file has only the requests that were generated until its run stalled, and a repair may need more.
+const MAY_HAVE_RUN_OUT: &str = "the scenario generates other requests than the stalled run had. With the \
+    file's, a run still stalls, but perhaps only because they run out: keep the clients, or remove the file";
+
 /// A saved counterexample, and the fixed scenario with its cluster and links.
 pub(crate) struct KeptFile {
     pub(crate) file: Counterexample,
@@ -40,7 +44,14 @@ impl KeptFile {
             file.continuation = None;
         }
         let restored = file.restore(declared.clone());
-        file.validate(&AnyScenario { may_crash: None, ..restored.clone() }, file_name)?;
+        let any_crash = AnyScenario { may_crash: None, ..restored.clone() };
+        file.validate(&any_crash, file_name).or_else(|error| {
+            match file.with_own_requests(&any_crash) {
+                // The plan of a stall may suit only the clients that it had.
+                Some(own) if file.for_own_requests().validate(&own, file_name).is_ok() => Ok(()),
+                _ => Err(error),
+            }
+        })?;
         let (protocol, bug) = (declared.protocol.clone(), declared.bug.clone());
         Ok(KeptFile { file, restored: AnyScenario { protocol, bug, ..restored } })
     }
@@ -72,7 +83,13 @@ impl KeptFile {
 #[inline]
 pub(super) fn judge(fix: &FixRequest<'_>, kept: &KeptFile, observer: &mut dyn Observer) -> Inquiry {
     let KeptFile { file, restored } = kept;
-    let mut inquiry = Inquiry::new(replay(fix, file, restored));
+    let needs_own_clients =
+        file.with_own_requests(restored).is_some() && file.validate(restored, "").is_err();
+    let mut inquiry = Inquiry::new(if needs_own_clients {
+        Replay::RanToEnd
+    } else {
+        replay(fix, file, restored)
+    });
     if let Replay::Breaks { violation, .. } = &inquiry.replay {
         inquiry.judgement = Judgement::Reproduces(violation.clone());
         let outdated = violation.outdated_run();
@@ -94,10 +111,10 @@ pub(super) fn judge(fix: &FixRequest<'_>, kept: &KeptFile, observer: &mut dyn Ob
     }
 
     let mut own = kept.own_scenario(fix.declared);
-    let mut file = Cow::Borrowed(file);
+    let (mut file, mut may_run_out) = (Cow::Borrowed(file), false);
     if let Some(with_requests) = file.with_own_requests(&own) {
         (own, file) = (with_requests, Cow::Owned(file.for_own_requests()));
-        inquiry.is_excluded = true;
+        (inquiry.is_excluded, may_run_out) = (true, file.has_generated_requests());
     } else if file.lacks_clients_in(&own) {
         let why = "the scenario has fewer clients than the stalled run, and the file is too old to have \
                    their requests: keep the clients, or remove the file";
@@ -105,6 +122,10 @@ pub(super) fn judge(fix: &FixRequest<'_>, kept: &KeptFile, observer: &mut dyn Ob
     }
     let (file, own) = (&*file, &own);
     let divergence = match replay(fix, file, own) {
+        Replay::Breaks { steps, .. } if may_run_out && steps != file.length() => {
+            inquiry.refuse(MAY_HAVE_RUN_OUT.to_string());
+            return inquiry;
+        }
         Replay::Breaks { steps, violation } => {
             inquiry.is_excluded = true;
             if let (Replay::WentAnotherWay(divergence), None) = (&inquiry.replay, &file.run) {
@@ -130,7 +151,7 @@ pub(super) fn judge(fix: &FixRequest<'_>, kept: &KeptFile, observer: &mut dyn Ob
 
     match (divergence, &file.run) {
         (Some(divergence), _) => follow(fix, file, own, &divergence, &mut inquiry, observer),
-        (None, Some(stall)) => repeat_plan(stall, file, own, &mut inquiry, observer),
+        (None, Some(stall)) => repeat_plan(stall, may_run_out, file, own, &mut inquiry, observer),
         (None, None) => continue_undecided(file, own, &mut inquiry, observer),
     }
     // The checks may still find a violation, so they come first.
@@ -264,6 +285,7 @@ pub(super) fn describe_divergence(
 #[inline]
 fn repeat_plan(
     stall: &Rerun,
+    may_run_out: bool,
     file: &Counterexample,
     own: &AnyScenario,
     inquiry: &mut Inquiry,
@@ -271,6 +293,7 @@ fn repeat_plan(
 ) {
     match observer.interrupt(Duration::ZERO).run(|| stall.still_failing(own, &file.invariant)) {
         Ok(None) => inquiry.runs += Rerun::REPETITIONS,
+        Ok(Some(_)) if may_run_out => inquiry.refuse(MAY_HAVE_RUN_OUT.to_string()),
         Ok(Some((run, failure))) => {
             let note =
                 format!("that is run {}: the file's plan, with other random choices", run.run);

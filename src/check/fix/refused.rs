@@ -35,12 +35,11 @@ pub(super) fn find(
 
     let refusal = match replay_steps(&without_monitors(own), &steps, None, &mut |_, _| {}) {
         Err(Replay::WentAnotherWay(refused)) => {
-            let rule = match refused.step.act {
-                Act::Input { .. } => "an input guard",
-                _ => "a timing assumption",
-            };
             let (step, why) = describe_divergence(file, own, &refused);
-            format!("{rule} refuses {step}: {why}")
+            match refused.step.act {
+                Act::Input { .. } => format!("an input guard refuses {step}"),
+                _ => format!("a timing assumption refuses {step}: {why}"),
+            }
         }
         // A simulated client waits for its guard, so the other steps of a run may change first.
         _ if file.run.is_some() => {

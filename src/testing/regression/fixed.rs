@@ -115,8 +115,12 @@ fn objection(saved: &SavedFile<'_>, kept: &KeptFile, inquiry: Inquiry) -> Object
         }
         (_, Verdict::Violated { invariant, reason }) => {
             let is_saved_run =
-                counterexample.iter().any(|it| file.steps.starts_with(&it.file.steps));
-            let run = match is_saved_run && file.run.is_none() {
+                |Finished { file: found, .. }: &Finished| match (&file.run, &found.run) {
+                    (Some(saved), Some(found)) => saved.key() == found.key(),
+                    (None, None) => file.steps.starts_with(&found.steps),
+                    _ => false,
+                };
+            let run = match counterexample.iter().any(is_saved_run) {
                 true => "its run",
                 false => "its run no longer fails, but another run",
             };

@@ -59,12 +59,14 @@ pub(super) fn update_values(saved: &SavedFile<'_>, replay: &Replay) -> Result<()
         _ => file.clone(),
     };
     let new = new.with_continuation(&file.restore((*declared).clone()));
+    let has_new_run = new.continuation.is_some() && file.continuation.is_none();
 
     let (old, new) = (read(path, FileKind::Run)?, new.text()?);
     let values = |text: &str| serde_json::from_str::<Json>(text).ok();
     if values(&old) != values(&new) {
         write_whole(path, &new)?;
-        print_uncaptured(&format!("{name}: refreshed, with the same steps and reason\n"));
+        let added = if has_new_run { ", and the run after faults stop" } else { "" };
+        print_uncaptured(&format!("{name}: refreshed, with the same steps and reason{added}\n"));
     }
     Ok(())
 }
@@ -85,7 +87,12 @@ pub(super) fn update_failure(
         let site = site_of(&new, &reproducing(&new, saved)?);
         write_whole(path, &new.text()?)?;
         let [was, now] = [file, &new].map(|it| describe(it, scenario, site.as_deref()));
-        print_uncaptured(&format!("{name}: refreshed\n  was: {was}\n  now: {now}\n"));
+        let replaced = if violation.outdated_run().is_some() {
+            ", with another run after faults stop"
+        } else {
+            ""
+        };
+        print_uncaptured(&format!("{name}: refreshed{replaced}\n  was: {was}\n  now: {now}\n"));
         return Ok(());
     }
 

@@ -106,6 +106,10 @@ fn describe_change(
         Replay::RanToEnd if file.is_undecided() => {
             format!("`{}` is no longer undecided\n{if_fixed}", file.invariant)
         }
+        Replay::RanToEnd if file.with_own_requests(scenario).is_some() => format!(
+            "the run now reaches `{}`, but the scenario's clients differ from the file's",
+            file.invariant
+        ),
         Replay::RanToEnd if file.run.is_some() => format!(
             "the run now reaches `{}`, perhaps because its random choices have changed\n{if_fixed}",
             file.invariant

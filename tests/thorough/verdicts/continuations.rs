@@ -121,10 +121,10 @@ fn a_replay_takes_only_the_stored_steps() {
 
 #[test]
 fn an_edited_loop_is_rejected() {
-    let edited = |edit: &dyn Fn(&mut Vec<Step<Rally>>, &mut Option<usize>)| {
+    let edited = |steps: Vec<Step<Rally>>, loop_start| {
         let mut file = found(RALLY);
         let run = file.continuation.as_mut().unwrap();
-        edit(&mut run.steps, &mut run.loop_start);
+        (run.steps, run.loop_start) = (steps, loop_start);
         file
     };
     let round = |node: u8, choice| {
@@ -153,8 +153,8 @@ fn an_edited_loop_is_rejected() {
         (with_loop([round(2, 0), round(2, 1)].concat()), "the property is met after its step 6"),
         (with_loop([&fair[..], &fair[3..4]].concat()), "its timers do not keep their delays"),
         (with_loop(round(9, 0).to_vec()), "its step 4"),
-        (edited(&|_, start| *start = None), "it neither ends nor loops"),
-        (edited(&|_, start| *start = Some(usize::MAX)), "its loop does not close"),
+        (edited(fair.clone(), None), "it neither ends nor loops"),
+        (edited(fair.clone(), Some(usize::MAX)), "its loop does not close"),
     ] {
         assert_rejected(&file, rally(RALLY), why);
     }
@@ -209,8 +209,11 @@ fn a_refresh_adds_the_run_or_replaces_it() {
 fn a_stored_run_with_a_value_that_no_longer_loads_is_left_to_the_search() {
     let json = found(RALLY).to_json().replace(r#""message":null"#, r#""message":"Removed""#);
     let file = Counterexample::<Rally>::parse(&json, "bug.json").unwrap();
-    assert_eq!(file.continuation, None);
-    assert_reproduces(folder_with(&file), &[rally(RALLY)]);
+    let Replay::Breaks { steps, violation } = file.replay(&rally(RALLY)) else {
+        panic!("it is fixed")
+    };
+    assert!(!file.is_as_recorded(steps, &violation));
+    assert!(file.diagram(&rally(RALLY)).to_text().contains("the file's run does not apply"));
 }
 
 #[test]

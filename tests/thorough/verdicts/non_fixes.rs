@@ -201,6 +201,9 @@ fn a_stall_keeps_its_clients_and_its_faults() {
             assert_still_stalls(&folder, scenario);
         }
     }
+    let objection = panic_message(|| assert_stall_is_fixed(&folder, local(0)));
+    line_with(&objection, "its run still violates");
+
     for scenario in [remote(u8::MAX).faults(DROP), remote(u8::MAX), local(u8::MAX)] {
         assert_stall_is_fixed(&folder, scenario);
     }
@@ -223,6 +226,14 @@ fn a_stall_keeps_its_generated_requests() {
     let folder = stall("generated-stall", &generating(0, at_n0));
     assert_still_stalls(&folder, generating(0, at_n1));
     assert_stall_is_fixed(&folder, generating(u8::MAX, at_n0));
+    assert_stall_is_fixed(&folder, generating(u8::MAX, at_n1));
+
+    // The plan of a script does not suit a generator.
+    let repeating = remote(0).faults(DROP);
+    let config = repeating.simulation_config().clone().repeats(true);
+    let folder = stall("repeating-stall", &repeating.simulation(config));
+    assert_still_stalls(&folder, generating(0, at_n1));
+    assert_stall_is_fixed(&folder, generating(u8::MAX, at_n1));
 }
 
 #[test]
