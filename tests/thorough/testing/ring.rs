@@ -58,7 +58,8 @@ pub fn saved<P: Saved>(scenario: &Scenario<P>, invariant: &str) -> TempDir {
 /// Returns a counterexample's JSON as an earlier release would have written it, with its `reason`.
 pub fn in_format_1(json: &str, reason: &str) -> String {
     let mut file: serde_json::Map<_, _> = serde_json::from_str(json).expect("an object");
-    file.retain(|key, _| !["failure", "needs", "check", "input_seeds"].contains(&key.as_str()));
+    let later = ["failure", "needs", "check", "input_seeds", "continuation", "requests"];
+    file.retain(|key, _| !later.contains(&key.as_str()));
     file.extend([("version".into(), 1.into()), ("reason".into(), reason.into())]);
     serde_json::Value::Object(file).to_string()
 }

@@ -86,6 +86,7 @@ fn a_stall_of_format_1_keeps_its_deadline() {
     assert!(matches!(replay(&json), Replay::WentAnotherWay(_)));
 
     json["version"] = 1.into();
+    json.as_object_mut().unwrap().remove("requests");
     json["run"]["plan"].as_object_mut().unwrap().remove("rules");
     let Replay::Breaks { violation, .. } = replay(&json) else { panic!("it does not stall") };
     assert!(violation.reason.starts_with("not within 20s"), "{}", violation.reason);

@@ -5,6 +5,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use splitbrain::catalog::{AnyModel, Scenarios};
 use splitbrain::counterexample::FoundBy;
 use splitbrain::engine::NoObserver;
+use splitbrain::internal::FixEffort;
 use splitbrain::report::ReplayReport;
 use splitbrain::settings::TimerBound;
 use splitbrain::shrink::FixStatus;
@@ -313,8 +314,12 @@ fn the_sample_for_a_late_find_is_large_enough_to_repeat_it() {
 
     let folder = folder_with(&file.to_json());
     assert_reproduces(&folder, &[ticker(None, 0)]);
-    let assertion = || assert_fixed_with(&folder, &[ticker(None, 2_000)], small());
-    line_with(&panic_message(assertion), "so 20 runs may miss it");
+    let model: &dyn AnyModel = &Scenarios::new("ticker").check(ticker(None, 2_000));
+    let flags = FixEffort::new(Some(200), Some(20), false);
+    let (_, details) = model
+        .recheck_in_detail(&file.to_json(), "bug.json", true, &flags, &mut NoObserver)
+        .unwrap();
+    line_with(&details.notes.join("\n"), "so 20 runs may miss it");
 }
 
 #[test]

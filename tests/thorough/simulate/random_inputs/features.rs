@@ -209,10 +209,11 @@ fn a_stall_says_when_its_strategy_has_changed() {
     assert_reproduces(&folder, &[with_progress(FLAWED)]);
 
     IS_EDITED.set(true);
-    for assert in [assert_reproduces, assert_fixed] {
-        let message = panic_message(|| assert(&folder, &[with_progress(FLAWED)]));
-        pin(line_with(&message, "has changed").rsplit_once("bug.json").unwrap().1);
-    }
+    let message = panic_message(|| assert_reproduces(&folder, &[with_progress(FLAWED)]));
+    pin(line_with(&message, "has changed").rsplit_once("bug.json").unwrap().1);
+    // The check of a fix sends the recorded requests.
+    let message = panic_message(|| assert_fixed(&folder, &[with_progress(FLAWED)]));
+    pin(line_with(&message, "bug.json: ").rsplit_once("bug.json").unwrap().1);
 }
 
 #[test]
