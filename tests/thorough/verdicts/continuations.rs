@@ -136,9 +136,7 @@ fn an_edited_loop_is_rejected() {
             Step::new(NodeId(node), Act::Timeout(())),
         ]
     };
-    let with_loop = |cycle: Vec<Step<Rally>>| {
-        edited(&|steps, start| (*steps, *start) = (cycle.clone(), Some(0)))
-    };
+    let with_loop = |cycle| edited(cycle, Some(0));
     let fair = [round(2, 0), round(2, 0)].concat();
     let by_hand = with_loop(fair.clone());
     assert!(by_hand.steps.is_empty());
