@@ -63,7 +63,7 @@ pub fn each_reproduces_with_its_bug_and_not_without_it(suite: &Suite) {
                 panic!("{source}: {:?}", fixed.standing)
             }
             None if !diverged || fixed.of_run => {}
-            // Its scenario is too large for this search.
+            // Its scenario is too large for this search, or only a timing assumption refuses its run.
             None => {
                 assert!(!fixed.result.holds(), "{source}: {}", fixed.result);
                 skipped.add(path.file_name().expect("a name").display().to_string());
