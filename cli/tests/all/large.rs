@@ -68,7 +68,7 @@ fn a_search_resumes_after_its_disk_was_full() {
     let search = format!("{SEARCH} --checkpoint {} --checkpoint-every 1ms", dir.path().display());
     let limited = format!("trap '' XFSZ; ulimit -f 400; exec \"$0\" {search}");
     let (code, out, _) = run_script(dir.path(), &limited);
-    assert!(code == 3 && out.contains(&dir.path().display().to_string()), "{out}");
+    assert!(code == 2 && out.contains(&dir.path().display().to_string()), "{out}");
     assert_complete(&splitbrain(&search));
 }
 
