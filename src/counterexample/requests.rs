@@ -89,6 +89,7 @@ impl Counterexample {
         };
         let has_same_clients = scripted(scenario).iter().eq(scripts)
             && self.needs().inputs == scenario.inputs_digest(run.key().streams())
+            && (generated.is_empty() || run.plan.workload.clients <= scenario.simulated_clients())
             && (scenario.has_random_inputs() || generated.iter().all(is_generated));
         if has_same_clients {
             return None;

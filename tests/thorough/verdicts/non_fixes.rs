@@ -228,12 +228,15 @@ fn a_stall_keeps_its_generated_requests() {
     assert_stall_is_fixed(&folder, generating(u8::MAX, at_n0));
     assert_stall_is_fixed(&folder, generating(u8::MAX, at_n1));
 
-    // The plan of a script does not suit a generator.
-    let repeating = remote(0).faults(DROP);
-    let config = repeating.simulation_config().clone().repeats(true);
-    let folder = stall("repeating-stall", &repeating.simulation(config));
-    assert_still_stalls(&folder, generating(0, at_n1));
-    assert_stall_is_fixed(&folder, generating(u8::MAX, at_n1));
+    // The plan has more clients than the fixed scenario allows.
+    fn of_c1(calls: &Calls, client: ClientId, number: u32) -> Option<(To, ())> {
+        if client.0 == 1 { at_n0(calls, client, number) } else { at_n1(calls, client, number) }
+    }
+    let mut two = generating(0, of_c1);
+    two.simulation_config_mut().clients = 2;
+    let folder = stall("two-generated", &two);
+    assert_still_stalls(&folder, generating(0, of_c1));
+    assert_stall_is_fixed(&folder, generating(u8::MAX, of_c1));
 }
 
 #[test]
